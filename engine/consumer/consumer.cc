@@ -344,9 +344,12 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
       unread_.keep_first_values(event.value != 0);
       break;
     case ConsumerEvent::Kind::replaced_value_sent:
-      unread_.forget_replaced(event.sequence);
+      unread_.advance_past_removed(event.sequence);
       count_delivery(time.wall);
       note_first_delivery(event.sequence, time);
+      if (pending_.contains(event.sequence)) {
+        drop(event.sequence, End::lost);
+      }
       break;
   }
 }

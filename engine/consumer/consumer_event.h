@@ -23,7 +23,7 @@ struct ConsumerEvent {
     handed_over =
         11,  // `text` is the leader's pin and pace for its successor; empty: no longer valid
     keep_first_values = 12,  // `value` is 1 to begin and 0 to stop; see UnreadMessages::replaced()
-    replaced_value_sent = 13,  // a delivery of one of those
+    replaced_value_sent = 13,  // a delivery of one of those, or of a displaced message
   };
   static constexpr Kind last_kind = Kind::replaced_value_sent;
   // The `value` of a reset that skips all but the last stored message of each subject.

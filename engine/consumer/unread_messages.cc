@@ -30,6 +30,23 @@ bool UnreadMessages::keep_if_first_value(std::uint64_t sequence) {
   return is_kept;
 }
 
+bool UnreadMessages::keep_displaced(const Stream::Removed& removed) {
+  const bool is_kept = removed.sequence >= next_ && filter_.matches(removed.subject);
+  if (is_kept) {
+    displaced_.add(removed.sequence, removed.sequence);
+  }
+  return is_kept;
+}
+
+void UnreadMessages::advance_past_removed(std::uint64_t sequence) {
+  forget_replaced(sequence);
+  forget_displaced(sequence);
+  if (sequence >= next_) {
+    first_round_ = {};  // its remaining messages are gone
+    next_ = sequence + 1;
+  }
+}
+
 void UnreadMessages::start_by_policy(const ConsumerConfig& config) {
   switch (config.deliver_policy) {
     case DeliverPolicy::all:
@@ -55,6 +72,7 @@ void UnreadMessages::start_by_policy(const ConsumerConfig& config) {
 
 void UnreadMessages::set_position(std::uint64_t next, InitialSequences first_round) {
   keep_first_values(false);
+  displaced_.clear();
   first_round_ = std::move(first_round);
   first_round_stored_ = left_ = first_round_.size();
   cursor_ = {};
@@ -77,6 +95,7 @@ void UnreadMessages::select_last_per_subject() {
 
 void UnreadMessages::set_filter(const ConsumerConfig& config) {
   keep_first_values(false);
+  displaced_.clear();
   filter_ = filter_for(config, messages());
   gapless_from_ = next_;
   cursor_ = {};
@@ -129,6 +148,7 @@ bool UnreadMessages::on_removed(const Stream::Removed& removed) {
 
 void UnreadMessages::on_emptied(std::uint64_t next) {
   keep_first_values(false);
+  displaced_.clear();
   first_round_ = {};
   cursor_ = {};
   left_ = 0;

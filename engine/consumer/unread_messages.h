@@ -38,7 +38,7 @@ class UnreadMessages {
   const InitialSequences& first_round() const { return first_round_; }
   std::uint64_t memory_bytes() const {
     return first_round_.memory_bytes() + cursor_.memory_bytes() + count_.memory_bytes() +
-           2 * replaced_.memory_bytes();  // a ReadPin lists them too
+           displaced_.memory_bytes() + 2 * replaced_.memory_bytes();  // a ReadPin lists them too
   }
 
   // The messages of a watcher's first round that have left the stream, but are still to be
@@ -51,6 +51,15 @@ class UnreadMessages {
   // Call before on_removed(). Returns true if the message has become one of replaced().
   bool keep_if_first_value(std::uint64_t sequence);
   void forget_replaced(std::uint64_t up_to) { replaced_.remove(0, up_to); }
+
+  // Unread messages that newer ones have removed, perhaps before their own commit. Only the leader
+  // lists them, and they are not in size(). See ADR 173.
+  const SequenceSet& displaced() const { return displaced_; }
+  // Returns true if the message has become one of displaced().
+  bool keep_displaced(const Stream::Removed& removed);
+  void forget_displaced(std::uint64_t up_to) { displaced_.remove(0, up_to); }
+  // For the delivery of one of replaced() or displaced().
+  void advance_past_removed(std::uint64_t sequence);
 
   // These finish their search at once, unless Consumer::load_start() has done so in slices.
   void start_by_policy(const ConsumerConfig& config);
@@ -97,6 +106,7 @@ class UnreadMessages {
   // How many of those the stream still has; unknown after a checkpoint has been read.
   std::optional<std::uint64_t> first_round_stored_ = 0;
   SequenceSet replaced_;
+  SequenceSet displaced_;
   bool is_keeping_ = false;
 };
 

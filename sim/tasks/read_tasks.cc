@@ -501,6 +501,51 @@ void sample_a_busy_subject(TaskWorld& world) {
           "a schedule stalls on a busy source");
 }
 
+// The same for a consumer, which may be a listing that ends when no message remains.
+void watch_a_busy_subject(TaskWorld& world) {
+  const std::string limit = one_in(world, 2) ? "max_msgs" : "max_msgs_per_subject";
+  world.create_stream("S", ",\"" + limit + "\":1");
+  world.subscribe("watch");
+  const std::string acks = one_in(world, 2) ? "none" : "explicit";
+  world.api("CONSUMER.CREATE.S.W", R"({"stream_name":"S","config":{"deliver_subject":"watch",)"
+                                   R"("max_deliver":1,"ack_policy":")" +
+                                       acks + "\"}}");
+  for (const Instant end = world.now() + seconds(1); world.now() < end;) {
+    world.send({"S.sensor", {}, {}, "reading"});
+    world.wait(milliseconds(1));
+  }
+  Delivery last;
+  std::uint64_t ends = 0;
+  for (const Frame& frame : world.take_received()) {
+    const Delivery next = read_delivery(frame.reply).value_or(Delivery());
+    require(next.sequence > last.sequence && next.number == last.number + 1, "a value is repeated");
+    ends += next.left == 0 ? 1U : 0U;
+    last = next;
+  }
+  require(last.number >= 20, "a consumer gets " + number_text(last.number) + " busy values");
+  require(ends >= 5 || acks != "none", "a listing does not end under steady writes");
+  wait_for_followers(world);
+}
+
+// The leader replaces a value, but cannot commit that. A mirror would not return to a skipped one.
+void lost_replacement(TaskWorld& world) {
+  world.create_stream("S", R"(,"max_msgs_per_subject":1)");
+  require(world.publish({{"S.a", 100}, {"S.b", 100}}).stored == 2, "a put fails");
+  world.api("CONSUMER.CREATE.S.W", R"({"stream_name":"S","config":{"ack_policy":"none"}})");
+  const std::uint32_t leader = world.leader_of("S");
+  LoadConnection client(world.stage(), world.nodes()[leader], "client", "watch");
+  world.wait(milliseconds(50));
+  world.inject({FaultKind::partition, {leader}, {}, 4'000'000, 0});
+  client.publish("S.a", {}, "never committed");
+  client.publish("$JS.API.CONSUMER.MSG.NEXT.S.W", "watch", "1");
+  client.flush();
+  world.wait(seconds(12));
+  std::string subjects;
+  client.read([&subjects](const Frame& frame) { subjects += frame.subject; });
+  require(subjects == "S.a", "a consumer skips an acknowledged value, and gets " + subjects);
+  client.close();
+}
+
 }  // namespace
 
 std::vector<Task> read_tasks() {
@@ -512,6 +557,8 @@ std::vector<Task> read_tasks() {
       {.name = "reads/busy_batches", .play = busy_batches, .nodes = {1}},
       {.name = "reads/lost_removal", .play = lost_removal, .nodes = {3}},
       {.name = "reads/sampled", .play = sample_a_busy_subject, .nodes = {1, 3}},
+      {.name = "reads/busy_subject", .play = watch_a_busy_subject, .nodes = {1, 3}},
+      {.name = "reads/lost_replacement", .play = lost_replacement, .nodes = {3}},
       {.name = "reads/slow_reader", .play = slow_reader, .nodes = {1, 3}},
   };
   for (Task& task : tasks) {

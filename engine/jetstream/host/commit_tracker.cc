@@ -65,6 +65,7 @@ void CommitTracker::on_commit(std::uint64_t index) {
     }
     rounds_.pop_front();
   }
+  state_.on_commit(sequence_);
 }
 
 void CommitTracker::free_payloads(std::uint64_t index) {

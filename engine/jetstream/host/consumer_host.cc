@@ -311,8 +311,9 @@ Duration ConsumerHost::overdue() {
 
 bool ConsumerHost::is_idle() const {
   const bool lacks_client = is_unheard_ || (!config().is_push() && pulls_.empty());
-  return (lacks_client || !consumer_->has_next()) && !feed_.is_delayed() && home_.serves() &&
-         home_.log().durable() >= begins_at_ && (mover_ == nullptr || consumer_->leaving().empty());
+  return (lacks_client || !consumer_->has_next()) && consumer_->unread().displaced().empty() &&
+         !feed_.is_delayed() && home_.serves() && home_.log().durable() >= begins_at_ &&
+         (mover_ == nullptr || consumer_->leaving().empty());
 }
 
 void ConsumerHost::pump() {

@@ -350,6 +350,7 @@ bool StreamHost::continue_index_work(bool is_serving) {
   replica_.state_.consumers().set_replaying(!is_live);
   replica_.state_.continue_entry();
   const bool is_valid = replay_.continue_backlog();
+  replica_.state_.on_commit(committed());  // an entry can commit while it waits for the index
   consumers_.sync();
   replica_.state_.consumers().set_replaying(false);
   if (!is_live && log().is_settled()) {

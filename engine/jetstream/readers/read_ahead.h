@@ -66,6 +66,11 @@ class ReadAhead {
     }
     return nullptr;
   }
+  // The first sequence from this one on that the last read has brought, or the largest number.
+  std::uint64_t first_from(std::uint64_t sequence) const {
+    const auto found = std::ranges::lower_bound(messages_, sequence, {}, &StoredMessage::sequence);
+    return found == messages_.end() ? UINT64_MAX : found->sequence;
+  }
   void clear() {
     messages_ = std::vector<StoredMessage>();
     previous_ = std::vector<StoredMessage>();

@@ -9,6 +9,16 @@
 
 namespace rubus {
 
+namespace {
+
+// The pins of displaced messages end with the next commits.
+std::uint64_t count_long_pins(const ReplicaState& state) {
+  const std::uint64_t all = state.read_pins()->withheld().count();
+  return all - (state.displaced() == nullptr ? 0 : std::min(all, state.displaced()->count()));
+}
+
+}  // namespace
+
 void FirstValues::begin() {
   if (consumer_.config().is_watcher() && consumer_.left() > 0 &&
       feature_level(context_) >= feature::kept_first_values) {
@@ -36,7 +46,7 @@ void FirstValues::check_limits() {
   if (context_.step.now >= next_due()) {
     stop("it does not read");
   } else if (!consumer_.unread().replaced().empty() &&
-             home_.state().read_pins()->withheld().count() * message_bytes_ > bytes_max) {
+             count_long_pins(home_.state()) * message_bytes_ > bytes_max) {
     stop("they take too much space");
   }
 }

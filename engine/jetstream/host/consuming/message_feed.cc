@@ -4,6 +4,7 @@
 
 #include "engine/base/scratch_text.h"
 #include "engine/base/text_number.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/stream_replica.h"
 
 namespace rubus {
@@ -30,6 +31,40 @@ bool begins_burst(const MessageFilter& filter, std::uint64_t sequence) {
   return false;
 }
 
+// With persist_mode async, the removal has been acknowledged already.
+bool delivers_displaced(const JetStreamContext& context, const StreamReplica& home,
+                        const Consumer& consumer) {
+  return consumer.config().settings.order_by.empty() && consumer.deferred().empty() &&
+         !home.stream().config().is_async && feature_level(context) >= feature::kept_first_values;
+}
+
+// Also false if the answer would take an index page or a long search.
+[[gnu::noinline]] bool is_last_committed(const StreamReplica& home, const Consumer& consumer,
+                                         std::uint64_t sequence) {
+  constexpr std::uint64_t examined_max = 256;
+  constexpr std::uint64_t uncommitted_max = 1024;
+  const UnreadMessages& unread = consumer.unread();
+  const std::uint64_t committed = home.committed();
+  if (home.state().last_sequence() - committed > uncommitted_max ||
+      (consumer.config().deliver_policy == DeliverPolicy::last_per_subject &&
+       !consumer.config().is_watcher())) {
+    return false;  // a value may have been skipped, so the listing needs its successor
+  }
+  if (committed - sequence > examined_max || unread.replaced().last() > sequence ||
+      unread.displaced().next_present(sequence + 1) <= committed) {
+    return false;
+  }
+  const MessageFilter& filter = unread.filter();
+  const MessageTable& messages = filter.messages();
+  for (std::uint64_t at = sequence + 1; at <= committed; ++at) {
+    if (messages.has(at) && (filter.matches_all() || !messages.is_loaded(at) ||
+                             filter.examine(messages.subject_of(at).name()))) {
+      return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 void MessageFeed::begin_round() {
@@ -46,6 +81,10 @@ void MessageFeed::begin_round() {
 }
 
 void MessageFeed::end_round() {
+  has_fresh_read_ = read_ahead_.is_reading();
+  if (!consumer_.unread().displaced().empty()) [[unlikely]] {
+    prune_displaced();
+  }
   if (order_ != nullptr) {
     order_->request_commit();
     is_delayed_ = is_delayed_ || order_->awaits_commit();
@@ -104,6 +143,43 @@ bool MessageFeed::has_memory_for_delivery() const {
   return home_.log().admits({Demand::consumer, held});
 }
 
+// A read can take longer than the commit of the removal. What it brings is delivered all the same,
+// or a busy subject would never get through.
+std::uint64_t MessageFeed::prune_displaced() {
+  UnreadMessages& unread = consumer_.unread();
+  const bool may_deliver = delivers_displaced(context_, home_, consumer_);
+  unread.forget_displaced(may_deliver ? unread.next_sequence() - 1 : unread.displaced().last());
+  const SequenceSet* const uncommitted = home_.state().displaced();
+  while (!unread.displaced().empty() && !read_ahead_.is_reading()) {
+    const std::uint64_t first = unread.displaced().next_present(0);
+    std::uint64_t kept = uncommitted == nullptr ? UINT64_MAX : uncommitted->next_present(first);
+    kept = has_fresh_read_ ? std::min(kept, read_ahead_.first_from(first)) : kept;
+    if (kept == first) {
+      break;
+    }
+    unread.forget_displaced(kept - 1);
+  }
+  return unread.displaced().next_present(0);
+}
+
+// True if a displaced message precedes the choice among the stored ones.
+[[gnu::noinline]] bool MessageFeed::choose_displaced(NextMessage& next, const NextChoice& stored) {
+  prune_displaced();
+  // They never become pending, so max_ack_pending limits them here.
+  const SequenceSet& displaced = consumer_.unread().displaced();
+  const std::uint64_t capacity = consumer_.pending().room();
+  for (std::uint64_t count = displaced.count() > capacity ? displaced.count_in(0, home_.committed())
+                                                          : 0;
+       count > capacity; --count) {
+    consumer_.unread().forget_displaced(displaced.next_present(0));
+  }
+  next = {prune_displaced(), 1};
+  return next.sequence <= home_.committed() && !stored.is_looking &&
+
+         (!stored.message.has_value() ||
+          (stored.message->deliveries == 1 && next.sequence < stored.message->sequence));
+}
+
 // Copies field by field: the processor stalls on a wide load of fields that were just stored.
 [[gnu::always_inline]] inline bool MessageFeed::choose(NextMessage& next) {
   if (consumer_.unread().is_counting() || home_.is_busy()) {
@@ -113,6 +189,9 @@ bool MessageFeed::has_memory_for_delivery() const {
   const NextChoice choice =
       order_ == nullptr ? consumer_.next(home_.committed(), now()) : order_->choose();
   is_delayed_ = is_delayed_ || choice.is_delayed || choice.is_looking;
+  if (!consumer_.unread().displaced().empty() && choose_displaced(next, choice)) [[unlikely]] {
+    return true;
+  }
   if (choice.message.has_value()) {
     next.sequence = choice.message->sequence;
     next.deliveries = choice.message->deliveries;
@@ -137,7 +216,8 @@ void MessageFeed::record_delivery(const NextMessage& next) {
     order_->on_delivered(next.sequence);
   }
   first_values_.restart_timer();
-  if (consumer_.unread().replaced().has(next.sequence)) [[unlikely]] {
+  if (consumer_.unread().replaced().has(next.sequence) ||
+      consumer_.unread().displaced().has(next.sequence)) [[unlikely]] {
     home_.writer().record_event(consumer_,
                                 {ConsumerEvent::Kind::replaced_value_sent, next.sequence});
   } else {
@@ -174,10 +254,12 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
                                  : read_ahead_.find(next.sequence);
     }
     // After a restart, the log can list a replaced value whose payload the store has dropped.
-    if (consumer_.unread().replaced().has(next.sequence) &&
+    const bool is_displaced = consumer_.unread().displaced().has(next.sequence);
+    if ((is_displaced || consumer_.unread().replaced().has(next.sequence)) &&
         (stored == nullptr ? read_ahead_.has_missed(next.sequence)
                            : !read_message(stored->bytes.view()))) {
-      first_values_.stop("they cannot be read");
+      is_displaced ? consumer_.unread().forget_displaced(next.sequence)
+                   : first_values_.stop("they cannot be read");
       continue;
     }
     if (stored == nullptr) {
@@ -200,6 +282,20 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
   return false;
 }
 
+// Clients end a listing at 0, which steady writes would prevent if uncommitted messages counted.
+[[gnu::always_inline]] inline std::uint64_t MessageFeed::count_remaining(
+    const NextMessage& next) const {
+  const UnreadMessages& unread = consumer_.unread();
+  const bool is_counted = next.deliveries == 1 && !unread.displaced().has(next.sequence);
+  const std::uint64_t left = consumer_.left() - (is_counted ? 1U : 0U);
+  const bool may_end_listing = consumer_.config().ack_policy == AckPolicy::none && left > 0 &&
+                               left <= home_.state().last_sequence() - home_.committed();
+  return may_end_listing && delivers_displaced(context_, home_, consumer_) &&
+                 is_last_committed(home_, consumer_, next.sequence)
+             ? 0
+             : left;
+}
+
 [[gnu::always_inline]] inline void MessageFeed::write_ack_subject(const Ready& ready) {
   if (ack_prefix_size_ == 0) [[unlikely]] {
     ack_text_ = "$JS.ACK." + home_.streams().ack_scope + home_.stream().config().name + "." +
@@ -216,7 +312,7 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
   add(ack_numbers_[0], ready.next.sequence);
   add(ack_numbers_[1], consumer_.delivered().consumer + 1);
   add(ack_numbers_[2], static_cast<std::uint64_t>(ready.message.time.nanoseconds));
-  add(ack_numbers_[3], consumer_.left() - (ready.next.deliveries == 1 ? 1U : 0U));
+  add(ack_numbers_[3], count_remaining(ready.next));
   ack_subject_ = text_between(text, end);
 }
 

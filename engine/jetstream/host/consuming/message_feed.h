@@ -73,6 +73,10 @@ class MessageFeed {
   Instant now() const { return context_.step.now; }
   bool has_memory_for_delivery() const;
   bool choose(NextMessage& next);
+  // Returns the first that remains, or the largest number.
+  std::uint64_t prune_displaced();
+  bool choose_displaced(NextMessage& next, const NextChoice& stored);
+  std::uint64_t count_remaining(const NextMessage& next) const;
   void record_delivery(const NextMessage& next);
   void write_ack_subject(const Ready& ready);
   bool prepare(Ready& ready);
@@ -94,7 +98,8 @@ class MessageFeed {
   Instant congested_since_ = Instant::never();
   Instant sent_at_;  // of the last delivery
   bool may_be_deposed_ = false;
-  bool is_delayed_ = false;  // the last round stopped although messages are available
+  bool has_fresh_read_ = false;  // from the start of a read to the end of the round after it
+  bool is_delayed_ = false;      // the last round stopped although messages are available
 };
 
 }  // namespace rubus

@@ -165,8 +165,12 @@ std::uint64_t ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject
   return work_of(matching.size());
 }
 
-std::uint64_t ConsumerSet::on_removed(const Stream::Removed& removed, std::string_view subject,
-                                      bool is_erased, const std::shared_ptr<ReadPins>& pins) {
+ConsumerSet::RemovalEffect ConsumerSet::on_removed(const Stream::Removed& removed,
+                                                   std::string_view subject, Removal cause,
+                                                   const std::shared_ptr<ReadPins>& pins) {
+  const bool is_erased = cause == Removal::erased;
+  const bool is_uncommitted = cause == Removal::displaced && !is_replaying_;
+  bool is_still_wanted = false;
   const auto& matching = by_filter_.find(subject);
   for (const std::uint32_t number : matching) {
     Consumer* const consumer = find(number);
@@ -178,12 +182,15 @@ std::uint64_t ConsumerSet::on_removed(const Stream::Removed& removed, std::strin
       }
       pin->add(removed.sequence);
     }
+    if (is_uncommitted && consumer->config().settings.order_by.empty()) {
+      is_still_wanted = consumer->unread().keep_displaced(removed) || is_still_wanted;
+    }
     consumer->on_removed(removed);
     if (is_replaying_) {
       consumer->pending().given_up().clear();
     }
   }
-  return work_of(matching.size());
+  return {work_of(matching.size()), is_still_wanted};
 }
 
 void ConsumerSet::on_emptied(std::uint64_t next_sequence) {

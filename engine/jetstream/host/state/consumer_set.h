@@ -26,6 +26,11 @@ class ConsumerSet {
     std::uint64_t first = 0;
     std::uint64_t end = 0;
   };
+  enum class Removal : std::uint8_t { other, erased, displaced };
+  struct RemovalEffect {
+    std::uint64_t work = 0;
+    bool is_still_wanted = false;  // see UnreadMessages::displaced()
+  };
   struct Change {
     std::uint32_t number = 0;
     std::shared_ptr<Consumer> added;  // null: removed
@@ -63,7 +68,7 @@ class ConsumerSet {
   // Both return the work that they took beyond that of a few consumers; see WorkBudget.
   std::uint64_t on_stored(std::uint64_t sequence, const StreamSubject& subject);
   // Unless the message is erased, pins it for the watchers that have yet to deliver it.
-  std::uint64_t on_removed(const Stream::Removed& removed, std::string_view subject, bool is_erased,
+  RemovalEffect on_removed(const Stream::Removed& removed, std::string_view subject, Removal cause,
                            const std::shared_ptr<ReadPins>& pins);
   void on_emptied(std::uint64_t next_sequence);
   // Call when a watcher may have finished with its replaced first values.

@@ -28,6 +28,22 @@ void ReadPins::filter(std::uint64_t first, std::uint64_t last, const Drop& drop)
   }
 }
 
+void ReadPins::attach(const SequenceSet& sequences) {
+  if (sequences.count() == 1) {
+    ++singles_[sequences.last()];
+  } else if (!sequences.empty()) {
+    sets_.push_back(&sequences);
+  }
+}
+
+void ReadPins::detach(const SequenceSet& sequences) {
+  if (sequences.count() > 1) {
+    std::erase(sets_, &sequences);
+  } else if (!sequences.empty() && --singles_[sequences.last()] == 0) {
+    singles_.erase(sequences.last());
+  }
+}
+
 void ReadPins::release(const SequenceSet& sequences) {
   for (const auto& [first, last] : sequences.ranges()) {
     for (std::uint64_t at = withheld_.next_present(first); at <= last;) {
@@ -50,11 +66,7 @@ void ReadPin::hold(SequenceSet sequences) {
   const std::shared_ptr<ReadPins> pins = pins_.lock();
   ensure(pins != nullptr, "messages are selected from a stream that exists");
   sequences_ = std::move(sequences);
-  if (sequences_.count() == 1) {
-    ++pins->singles_[sequences_.last()];
-  } else if (!sequences_.empty()) {
-    pins->sets_.push_back(&sequences_);
-  }
+  pins->attach(sequences_);
 }
 
 void ReadPin::hold(std::uint64_t sequence) {
@@ -70,12 +82,20 @@ void ReadPin::add(std::uint64_t sequence) {
   ensure(!sequences_.has(sequence), "a message is pinned once");
   if (sequences_.count() == 1) {
     const std::shared_ptr<ReadPins> pins = pins_.lock();
-    if (--pins->singles_[sequences_.last()] == 0) {
-      pins->singles_.erase(sequences_.last());
-    }
+    pins->detach(sequences_);
     pins->sets_.push_back(&sequences_);
   }
   sequences_.add(sequence, sequence);
+}
+
+void ReadPin::remove(const SequenceSet& sequences) {
+  const std::shared_ptr<ReadPins> pins = pins_.lock();
+  pins->detach(sequences_);
+  for (const auto& [first, last] : sequences.ranges()) {
+    sequences_.remove(first, last);
+  }
+  pins->attach(sequences_);
+  pins->release(sequences);
 }
 
 void ReadPin::reset() {
@@ -83,11 +103,7 @@ void ReadPin::reset() {
     if (observer_ != nullptr) {
       std::erase(pins->observers_, &observer_);
     }
-    if (sequences_.count() > 1) {
-      std::erase(pins->sets_, &sequences_);
-    } else if (!sequences_.empty() && --pins->singles_[sequences_.last()] == 0) {
-      pins->singles_.erase(sequences_.last());
-    }
+    pins->detach(sequences_);
     if (!pins->withheld_.empty()) {
       pins->release(sequences_);
     }

@@ -39,6 +39,8 @@ class ReadPins {
  private:
   friend class ReadPin;
 
+  void attach(const SequenceSet& sequences);
+  void detach(const SequenceSet& sequences);
   void release(const SequenceSet& sequences);
 
   const Drop drop_;
@@ -64,6 +66,7 @@ class ReadPin {
   void reset();
   // Holds one more.
   void add(std::uint64_t sequence);
+  void remove(const SequenceSet& sequences);
 
  private:
   const std::weak_ptr<ReadPins> pins_;

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "engine/jetstream/host/state/displaced_messages.h"
 #include "engine/mqtt_state/session_table.h"
 
 namespace rubus {
@@ -358,11 +359,17 @@ void ReplicaState::propagate_removals(bool needs_commit) {
     removal_index_ = last_message_removal_index_ = std::max(removal_index_, index);
     release(first, stream_.last_sequence());
   }
+  const ConsumerSet::Removal cause =
+      is_storing_ ? ConsumerSet::Removal::displaced : ConsumerSet::Removal::other;
   for (const Stream::Removed& removed : stream_.removed()) {
     const StreamSubject& subject = stream_.messages().subjects().at(removed.subject);
     const bool is_erased = !released_.erased.empty() && released_.erased.back() == removed.sequence;
-    stream_.messages().searches().charge(
-        consumers_.on_removed(removed, subject.name(), is_erased, read_pins_));
+    const ConsumerSet::RemovalEffect effect = consumers_.on_removed(
+        removed, subject.name(), is_erased ? ConsumerSet::Removal::erased : cause, read_pins_);
+    stream_.messages().searches().charge(effect.work);
+    if (effect.is_still_wanted) {
+      keep_displaced(removed.sequence);
+    }
     if (read_pins_ != nullptr) {
       read_pins_->on_removed(removed.sequence, subject.name());
     }
@@ -373,6 +380,26 @@ void ReplicaState::propagate_removals(bool needs_commit) {
     release(removed.sequence, removed.sequence);
   }
   stream_.clear_removed();
+}
+
+void ReplicaState::keep_displaced(std::uint64_t sequence) {
+  if (displaced_ == nullptr) {
+    displaced_ = std::make_unique<DisplacedMessages>(step_.memory, open_read_pins());
+  }
+  displaced_->add(sequence, stream_.last_sequence());
+}
+
+const SequenceSet* ReplicaState::displaced() const {
+  return displaced_ == nullptr ? nullptr : &displaced_->sequences();
+}
+
+void ReplicaState::on_commit(std::uint64_t sequence) {
+  if (displaced_ != nullptr) {
+    displaced_->on_commit(sequence);
+    if (displaced_->sequences().empty()) {
+      displaced_.reset();
+    }
+  }
 }
 
 // A backup's pin comes first, because the backup looks for removed messages among its own.

@@ -31,6 +31,8 @@ namespace mqtt_state {
 class SessionTable;
 }
 
+class DisplacedMessages;
+
 struct ReleasedPayloads {
   struct Range {
     std::uint64_t first = 0;
@@ -52,6 +54,9 @@ class ReplicaState {
     const bool is_valid = execute(entry);
     constexpr bool only_removes =
         std::is_same_v<Entry, DeliveryStep> || std::is_same_v<Entry, AckStep>;
+    if constexpr (!only_removes && !std::is_same_v<Entry, EventStep>) {
+      is_storing_ = std::is_same_v<Entry, MessageEntry>;
+    }
     if (!only_removes || !stream_.removed().empty()) {
       // If a crash loses an expiry, the messages expire again.
       propagate_removals(!std::is_same_v<Entry, ExpiredEntry>);
@@ -104,6 +109,9 @@ class ReplicaState {
   // Null until the stream's first get request or watcher.
   const std::shared_ptr<ReadPins>& read_pins() const { return read_pins_; }
   const std::shared_ptr<ReadPins>& open_read_pins();
+  // Null if there are none.
+  const SequenceSet* displaced() const;
+  void on_commit(std::uint64_t sequence);
   // `notify` is called when the end of a ReadPin has added to released().
   void set_on_unpinned(std::function<void()> notify) { on_unpinned_ = std::move(notify); }
   // Once the log is committed up to these indexes, no crash brings back a removed message, or a
@@ -169,16 +177,18 @@ class ReplicaState {
   void check_interest();
   void propagate_removals(bool needs_commit = true);
   void report_removals(std::uint64_t first, bool needs_commit);
+  void keep_displaced(std::uint64_t sequence);
   void release(std::uint64_t first, std::uint64_t last);
   void drop_unless_read(std::uint64_t first, std::uint64_t last);
   void drop(std::uint64_t first, std::uint64_t last);
 
-  const StepContext& step_;
+  StepContext& step_;
   const StreamLog& log_;
   const bool may_fail_over_;
   bool is_deleted_ = false;
   bool has_unindexed_messages_ = false;
   bool is_loading_tables_ = false;
+  bool is_storing_ = false;  // the latest entry is a message
   Stream stream_;
   IndexCheckpoint index_{stream_.saved_messages()};
   ConsumerSet consumers_;
@@ -190,7 +200,8 @@ class ReplicaState {
   SourcePositions source_positions_;
   PayloadPin pin_;
   std::function<void()> on_unpinned_ = [] {};
-  std::shared_ptr<ReadPins> read_pins_;  // destroyed before the pins of consumers_
+  std::unique_ptr<DisplacedMessages> displaced_;
+  std::shared_ptr<ReadPins> read_pins_;  // destroyed before the pins of the members above
   std::uint64_t trimmed_pages_ = 0;
   std::uint64_t last_trimmed_page_ = 0;
   std::uint64_t removal_index_ = 0;

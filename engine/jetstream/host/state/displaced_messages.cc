@@ -1,0 +1,31 @@
+#include "engine/jetstream/host/state/displaced_messages.h"
+
+namespace rubus {
+
+namespace {
+
+constexpr std::size_t displaced_messages_max = 16'384;
+constexpr std::uint64_t displaced_bytes_each = 32;
+
+}  // namespace
+
+void DisplacedMessages::add(std::uint64_t sequence, std::uint64_t successor) {
+  if (entries_.size() < displaced_messages_max) {
+    entries_.push_back({sequence, successor});
+    pin_.add(sequence);
+    memory_.add(displaced_bytes_each);
+  }
+}
+
+void DisplacedMessages::on_commit(std::uint64_t committed) {
+  SequenceSet gone;
+  for (; !entries_.empty() && entries_.front().successor <= committed; entries_.pop_front()) {
+    gone.add(entries_.front().sequence, entries_.front().sequence);
+  }
+  if (!gone.empty()) {
+    pin_.remove(gone);
+    memory_.set(entries_.size() * displaced_bytes_each);
+  }
+}
+
+}  // namespace rubus
