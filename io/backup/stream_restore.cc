@@ -163,7 +163,22 @@ boost::json::object restored_config(const boost::json::object& saved,
 void restore_stream(BackupClient& client, const std::filesystem::path& folder,
                     const SavedStream& stream, const RestoreSettings& settings) {
   StreamRestore restore(client, folder, stream, settings);
-  client.retry([&restore](int /*attempt*/) { restore.attempt(); });
+  // For a moment, the followers' reports still count a deleted stream towards the quota.
+  constexpr int quota_retries_max = 5;
+  const Instant quota_deadline = now_monotonic() + seconds(10);
+  client.retry([&](int attempt) {
+    try {
+      restore.attempt();
+    } catch (const BackupError& error) {
+      const std::string cause = error.what();
+      if (attempt < quota_retries_max && now_monotonic() < quota_deadline &&
+          cause.find(api_errors::account_resources_exceeded.text) != std::string::npos &&
+          cause.find(api_errors::restored_without) == std::string::npos) {
+        throw TransientBackupError(cause);
+      }
+      throw;
+    }
+  });
 }
 
 ReplacedStream::ReplacedStream(BackupClient& client, const std::string& name,

@@ -3,7 +3,7 @@
 import json
 import random
 
-from backup_case import PEER, main, rubus
+from backup_case import PEER, main, rubus, sp
 from generations_test import GenerationsCase
 
 ACCOUNT = "no_auth_user: u, accounts {{A {{users: [{{user: u, password: p}}], jetstream: {}}}}}"
@@ -133,6 +133,23 @@ class Replacements(GenerationsCase):
         self.run_tool("backup", self.server)
         self.assertIn("replaced", self.run_tool("restore", self.server, "--overwrite"))
         self.wait_for("S", messages=1)
+
+    def test_a_deleted_stream_does_not_keep_its_quota(self):
+        self.server = self.servers(rubus(), 3, top=ACCOUNT.format("{max_file: 1MB}"))[0]
+        self.client = self.server.connect()
+        self.add_stream(self.client, "S", num_replicas=3)
+        self.put(self.client, "S.a")
+        self.run_tool("backup", self.server)
+
+        def is_stored():  # the old reports can refuse a publish too
+            reply = self.request(self.client, "S.a", "x" * 900_000, wait_s=20)
+            return reply and b"error" not in reply.payload
+
+        for _ in range(4):
+            sp.wait_until(is_stored, "free quota")
+            self.ask(self.client, "INFO", until=lambda info: info["storage"] > 2_700_000)
+            self.run_tool("restore", self.server, "--overwrite")
+            self.wait_for("S", messages=1)
 
     def test_a_check_starts_no_restore(self):
         self.start()
