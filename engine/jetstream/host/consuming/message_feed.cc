@@ -164,18 +164,17 @@ std::uint64_t MessageFeed::prune_displaced() {
 
 // True if a displaced message precedes the choice among the stored ones.
 [[gnu::noinline]] bool MessageFeed::choose_displaced(NextMessage& next, const NextChoice& stored) {
-  prune_displaced();
+  next = {prune_displaced(), 1};
   // They never become pending, so max_ack_pending limits them here.
   const SequenceSet& displaced = consumer_.unread().displaced();
   const std::uint64_t capacity = consumer_.pending().room();
-  for (std::uint64_t count = displaced.count() > capacity ? displaced.count_in(0, home_.committed())
-                                                          : 0;
-       count > capacity; --count) {
-    consumer_.unread().forget_displaced(displaced.next_present(0));
+  if (displaced.count() > capacity) {
+    for (auto count = displaced.count_in(0, home_.committed()); count > capacity; --count) {
+      consumer_.unread().forget_displaced(displaced.next_present(0));
+    }
+    next.sequence = prune_displaced();
   }
-  next = {prune_displaced(), 1};
   return next.sequence <= home_.committed() && !stored.is_looking &&
-
          (!stored.message.has_value() ||
           (stored.message->deliveries == 1 && next.sequence < stored.message->sequence));
 }
