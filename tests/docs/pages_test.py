@@ -67,7 +67,8 @@ class References(unittest.TestCase):
 
     def test_the_metrics_are_those_in_the_code(self):
         # These are keys of INFO, CONNECT, the JetStream API, a backup or /jsz.
-        keys = "origins|credit|headers|paths|core_only|observer|sources|settings|held|replaced_bytes"
+        keys = ("origins|credit|headers|paths|core_only|observer|sources|settings|held|"
+                "replaced_bytes")
         metric = rf'"(rubus_(?!(?:{keys})\b)\w+)"'
         self.assert_same(re.findall(metric, sources("engine/**/*.cc", "io/shard/*.cc")),
                          first_column(section("docs/metrics.md", "Rubus metrics")), "metrics.md")
