@@ -43,8 +43,10 @@ class Check:
         self.control = {}  # key: nats-server's copies
         self.findings = collections.defaultdict(list)  # signature: [(path length, text)]
         self.counts = collections.Counter()
+        self.playing = None
 
     def play(self, binary, judge):
+        self.playing = binary
         with Run(binary, self.network) as run:
             current = None
             for round_number, predictions in self.batches:
@@ -142,8 +144,8 @@ def check_seed(options, seed):
     try:
         check.run()
     except (AssertionError, OSError, KeyError) as error:
-        text = f"  --seed {seed}: {check.network}\n  {error!r}\n".replace("\\n", "\n")
-        check.findings["FAILED"].append((0, text))
+        text = f"  --seed {seed}: {check.network}\n  {check.playing}: {error!r}\n"
+        check.findings["FAILED"].append((0, text.replace("\\n", "\n")))
     sp.release_ports()
     return check.findings, check.counts
 

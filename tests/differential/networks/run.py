@@ -92,7 +92,10 @@ class Run(ServerSet):
         client = self.clients[key]
         for body in bodies:
             client.pub("$JS.API." + request, json.dumps(body), reply=f"_ADMIN.{stream.site}")
-        return [json.loads(client.message().payload or '{"error": 503}') for _ in bodies]
+        try:
+            return [json.loads(client.message().payload or '{"error": 503}') for _ in bodies]
+        except AssertionError as error:
+            raise AssertionError(f"{request} for {stream.name}: {error}") from None
 
     def create_streams(self):
         for stream in (each for tenant in self.network.tenants for each in tenant.streams):
