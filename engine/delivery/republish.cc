@@ -49,8 +49,11 @@ std::vector<std::string_view> queues_after_mapping(const MessageSource& source,
 
 // A leaf returns a message of this hub through an import that the hub has too, as when they share
 // a file of accounts. After an earlier import the hub's has not run, because imports do not chain.
-bool repeats_own_import(const Account& account, const MessageSource& source,
+bool repeats_own_import(const Options& options, const Account& account, const MessageSource& source,
                         const PublishCommand& publish) {
+  if (source.kind == ConnectionKind::sibling && !options.leaf.enabled) {
+    return false;  // a hub sent it, which only the first shard knows
+  }
   return source.origin != 0 && source.hub_copy == HubCopy::none && length_of(source.path) == 2 &&
          !is_import_reply(publish.reply) && account.imports() != nullptr &&
          account.imports()->imports_from(source.path->before->id, publish.subject);
@@ -155,7 +158,8 @@ bool Delivery::pass_on(Account& account, const MessageSource& source, const Publ
     if (is_circling(account, source, publish.subject)) {
       return false;
     }
-    if (repeats_own_import(account, source, publish) && !has_only_groups_of_clients(wanted)) {
+    if (repeats_own_import(*step_.options, account, source, publish) &&
+        !has_only_groups_of_clients(wanted)) {
       return pass_on_to_groups(*this, account, source, publish, wanted);
     }
   }

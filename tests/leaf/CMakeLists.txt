@@ -19,6 +19,8 @@ endfunction()
 
 if(TARGET rubus)
   add_delivery_test(leaf_delivery cluster $<TARGET_FILE:rubus> $<TARGET_FILE:rubus>)
+  add_delivery_test(leaf_delivery_2_shards cluster $<TARGET_FILE:rubus> $<TARGET_FILE:rubus>
+                    --shards 2 Imports)
   add_leaf_test(leaf cluster $<TARGET_FILE:rubus> $<TARGET_FILE:rubus>)
   add_leaf_test(leaf_2_shards cluster $<TARGET_FILE:rubus> $<TARGET_FILE:rubus> --shards 2)
   if(RUBUS_NATS_SERVER)

@@ -92,6 +92,12 @@ class Imports(SiteCase):
             self.house(hub, shared, "AB", count, name)
         self.count_copies(hub.connect("A"), "home.shed", [subscriber], 1)
 
+    def test_all_shards_of_a_leaf_get_the_copy_of_the_hubs_import(self):
+        shared = accounts(A=exports("stream", "home.>"), B=imports("stream", "A", "home.>"))
+        (leaf,) = self.house(self.hub(top=shared).start(), shared, "AB")
+        subscribers = [leaf.connect("B").sub("home.>").sync() for _ in range(4)]
+        self.count_copies(leaf.connect("A"), "home.shed", subscribers, 8)
+
     def test_a_request_of_the_hub_runs_once_in_a_cluster(self):
         hub = self.hub(top=accounts(REMOTE="")).start()
         nodes = self.house(hub, accounts(HOME=exports("service", "garage.>"),
