@@ -72,6 +72,10 @@ class Consumer {
   std::uint64_t left() const {
     return unread_.size() + unread_.replaced().count() + deferred_.undelivered();
   }
+  // The same in the committed stream. See ADR 174.
+  std::uint64_t backlog() const {
+    return left() - std::min(left(), unread_.uncommitted()) + unread_.committed_displaced();
+  }
   bool has_next() const { return left() > 0 || pending_.queued() > 0; }
   // False if it is done with every message of the stream.
   bool needs_messages() const {

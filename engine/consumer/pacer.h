@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "engine/base/packed.h"
 #include "engine/base/time.h"
@@ -15,7 +16,9 @@ class Pacer {
  public:
   // `burst_bytes` may be sent at once after an idle period.
   void configure(const ConsumerConfig& config, std::uint64_t burst_bytes) {
-    is_replaying_ = config.replay_policy == ReplayPolicy::original;
+    if (!std::exchange(is_configured_, true)) {  // an update must not restart a finished replay
+      is_replaying_ = config.replay_policy == ReplayPolicy::original;
+    }
     burst_bytes_ = burst_bytes;
     if (bits_per_second_ != config.rate_limit) {
       bits_per_second_ = config.rate_limit;
@@ -73,6 +76,7 @@ class Pacer {
         static_cast<std::int64_t>(std::min(bytes, bytes_max) * 8'000'000'000U / bits_per_second_)};
   }
 
+  bool is_configured_ = false;
   bool is_replaying_ = false;
   WallTime last_published_;
   std::uint64_t bits_per_second_ = 0;

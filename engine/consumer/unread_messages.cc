@@ -19,6 +19,7 @@ UnreadMessages::UnreadMessages(const ConsumerConfig& config, const MessageTable&
 
 void UnreadMessages::keep_first_values(bool keeps) {
   is_keeping_ = keeps;
+  has_skipped_ = has_skipped_ || !replaced_.empty();
   replaced_.clear();
 }
 
@@ -73,6 +74,7 @@ void UnreadMessages::start_by_policy(const ConsumerConfig& config) {
 void UnreadMessages::set_position(std::uint64_t next, InitialSequences first_round) {
   keep_first_values(false);
   displaced_.clear();
+  uncommitted_.clear();
   first_round_ = std::move(first_round);
   first_round_stored_ = left_ = first_round_.size();
   cursor_ = {};
@@ -96,6 +98,7 @@ void UnreadMessages::select_last_per_subject() {
 void UnreadMessages::set_filter(const ConsumerConfig& config) {
   keep_first_values(false);
   displaced_.clear();
+  uncommitted_.clear();
   filter_ = filter_for(config, messages());
   gapless_from_ = next_;
   cursor_ = {};
@@ -128,6 +131,9 @@ bool UnreadMessages::on_stored(std::uint64_t sequence, const StreamSubject& subj
 }
 
 bool UnreadMessages::on_removed(const Stream::Removed& removed) {
+  if (removed.sequence > committed_) {
+    uncommitted_.remove(removed.sequence, removed.sequence);
+  }
   if (count_.has_surplus(removed.sequence) && filter_.matches(removed.subject)) {
     --left_;
   }
@@ -136,6 +142,7 @@ bool UnreadMessages::on_removed(const Stream::Removed& removed) {
                             : first_round_.contains(removed.sequence);
   if (was_left) {
     ensure(left_ > 0, "a message that leaves unread was counted");
+    has_skipped_ = has_skipped_ || (removed.sequence < next_ && !is_keeping_);
     if (removed.sequence < next_ && first_round_stored_ > 0U) {
       --*first_round_stored_;
     }
@@ -149,6 +156,7 @@ bool UnreadMessages::on_removed(const Stream::Removed& removed) {
 void UnreadMessages::on_emptied(std::uint64_t next) {
   keep_first_values(false);
   displaced_.clear();
+  uncommitted_.clear();
   first_round_ = {};
   cursor_ = {};
   left_ = 0;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "engine/base/sequence_set.h"
 #include "engine/consumer/initial_sequences.h"
@@ -38,7 +39,8 @@ class UnreadMessages {
   const InitialSequences& first_round() const { return first_round_; }
   std::uint64_t memory_bytes() const {
     return first_round_.memory_bytes() + cursor_.memory_bytes() + count_.memory_bytes() +
-           displaced_.memory_bytes() + 2 * replaced_.memory_bytes();  // a ReadPin lists them too
+           uncommitted_.memory_bytes() + displaced_.memory_bytes() +
+           2 * replaced_.memory_bytes();  // a ReadPin lists them too
   }
 
   // The messages of a watcher's first round that have left the stream, but are still to be
@@ -50,16 +52,32 @@ class UnreadMessages {
   void keep_first_values(bool keeps);
   // Call before on_removed(). Returns true if the message has become one of replaced().
   bool keep_if_first_value(std::uint64_t sequence);
+  // Whether a first value has left the stream without being kept, since the last call.
+  bool take_has_skipped() { return std::exchange(has_skipped_, false); }
   void forget_replaced(std::uint64_t up_to) { replaced_.remove(0, up_to); }
 
   // Unread messages that newer ones have removed, perhaps before their own commit. Only the leader
   // lists them, and they are not in size(). See ADR 173.
   const SequenceSet& displaced() const { return displaced_; }
+  std::uint64_t committed_displaced() const {
+    return displaced_.empty() ? 0 : displaced_.count_in(0, committed_);
+  }
   // Returns true if the message has become one of displaced().
   bool keep_displaced(const Stream::Removed& removed);
   void forget_displaced(std::uint64_t up_to) { displaced_.remove(0, up_to); }
   // For the delivery of one of replaced() or displaced().
   void advance_past_removed(std::uint64_t sequence);
+
+  // The part of size() that was not committed at the last on_commit(). Only the leader counts it,
+  // and only for messages that it has stored since the position or the filter was set.
+  std::uint64_t uncommitted() const { return uncommitted_.count(); }
+  void mark_uncommitted(std::uint64_t sequence) { uncommitted_.add(sequence, sequence); }
+  void on_commit(std::uint64_t committed) {
+    if (committed != committed_) {
+      committed_ = committed;
+      uncommitted_.remove(0, committed);
+    }
+  }
 
   // These finish their search at once, unless Consumer::load_start() has done so in slices.
   void start_by_policy(const ConsumerConfig& config);
@@ -107,7 +125,10 @@ class UnreadMessages {
   std::optional<std::uint64_t> first_round_stored_ = 0;
   SequenceSet replaced_;
   SequenceSet displaced_;
+  SequenceSet uncommitted_;
+  std::uint64_t committed_ = 0;
   bool is_keeping_ = false;
+  bool has_skipped_ = false;
 };
 
 MessageFilter filter_for(const ConsumerConfig& config, const MessageTable& messages);

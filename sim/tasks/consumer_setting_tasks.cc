@@ -4,6 +4,8 @@
 // Order: no message of a key arrives before all earlier ones could have ended, or after a later
 // one. Dead letters: each message that no worker acknowledged is in the target once, or counts as
 // lost.
+//
+// Also the settings that depend on a consumer's backlog, under slow commits (ADR 174).
 #include <algorithm>
 #include <map>
 #include <set>
@@ -275,13 +277,93 @@ void purge_waiting_dead_letters(TaskWorld& world) {
           "the losses are not counted: " + info);
 }
 
+void put_consumer(TaskWorld& world, const std::string& fields) {
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
+            R"("max_ack_pending":5000,)" +
+                fields + "}}");
+}
+
+void slow_down_commits(TaskWorld& world) {
+  for (std::uint32_t node = 0; node < 3; ++node) {
+    world.inject({FaultKind::slow, {node, (node + 1) % 3}, {}, 2'000'000, 80'000});
+  }
+}
+
+void keep_standby_idle(TaskWorld& world) {
+  world.create_stream("S");
+  put_consumer(world, R"("priority_groups":["g"],"priority_policy":"overflow")");
+  world.subscribe("standby");
+  world.send({"$JS.API.CONSUMER.MSG.NEXT.S.C",
+              "standby",
+              {},
+              R"({"batch":5000,"group":"g","min_pending":20})"});
+  slow_down_commits(world);
+  for (int count = 0; count < 500; ++count) {
+    world.send({"S.job", {}, {}, "job"});
+    world.wait(milliseconds(2));
+  }
+  const std::vector<Frame> frames = world.take_received();
+  require(!frames.empty(), "a standby gets nothing of a backlog");
+  for (const Frame& frame : frames) {
+    require(read_delivery(frame.reply).value_or(Delivery()).left >= 19,
+            "a standby is served without a backlog");
+  }
+}
+
+void end_replay_once(TaskWorld& world) {
+  const std::string replay = R"("deliver_subject":"out","replay_policy":"original")";
+  world.create_stream("S");
+  store_messages(world, "S.a", 2);
+  world.subscribe("out");
+  put_consumer(world, replay);
+  world.wait(seconds(20));
+  world.take_received();
+  world.api("CONSUMER.PAUSE.S.C", R"({"pause_until":"2100-01-01T00:00:00Z"})");
+  store_messages(world, "S.a", 1);
+  world.api("CONSUMER.PAUSE.S.C", "{}");
+  world.wait(seconds(1));
+  require(world.take_received().size() == 1, "an update restarts a finished replay");
+}
+
+// Five messages displace those that the consumer reads, while it reads them.
+void count_down_displaced(TaskWorld& world) {
+  world.create_stream("S", R"(,"max_msgs":5)");
+  put_consumer(world, R"("filter_subject":"S.a")");
+  store_messages(world, "S.a", 5);
+  world.subscribe("out");
+  slow_down_commits(world);
+  for (int count = 0; count < 5; ++count) {
+    world.send({"S.b", {}, {}, "newer"});
+  }
+  world.send({"$JS.API.CONSUMER.MSG.NEXT.S.C", "out", {}, "5"});
+  world.wait(seconds(3));
+  std::string counts;
+  for (const Frame& frame : world.take_received()) {
+    counts += number_text(read_delivery(frame.reply).value_or(Delivery()).left);
+  }
+  require(counts == "43210", "the deliveries have the pending counts " + counts);
+}
+
 }  // namespace
 
 std::vector<Task> consumer_setting_tasks() {
   return {{.name = "settings/order_by", .play = keep_order_per_key},
           {.name = "settings/new_order", .play = change_order},
           {.name = "settings/dead_letter", .play = move_dead_letters},
-          {.name = "settings/lost_dead_letters", .play = purge_waiting_dead_letters}};
+          {.name = "settings/lost_dead_letters", .play = purge_waiting_dead_letters},
+          {.name = "settings/backlog_overflow",
+           .play = keep_standby_idle,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "settings/backlog_replay",
+           .play = end_replay_once,
+           .nodes = {1},
+           .has_random_faults = false},
+          {.name = "settings/backlog_counts",
+           .play = count_down_displaced,
+           .nodes = {3},
+           .has_random_faults = false}};
 }
 
 }  // namespace rubus::sim

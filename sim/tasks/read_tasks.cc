@@ -523,7 +523,7 @@ void watch_a_busy_subject(TaskWorld& world) {
     last = next;
   }
   require(last.number >= 20, "a consumer gets " + number_text(last.number) + " busy values");
-  require(ends >= 5 || acks != "none", "a listing does not end under steady writes");
+  require(ends >= 5, "a listing does not end under steady writes");
   wait_for_followers(world);
 }
 

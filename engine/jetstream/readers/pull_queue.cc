@@ -206,7 +206,7 @@ bool PullQueue::is_eligible(const PullRequest& request) const {
     return threshold > 0 && count >= static_cast<std::uint64_t>(threshold);
   };
   const bool is_redelivery = consumer_.pending().queued() > 0;
-  return reaches(consumer_.left() + (is_redelivery ? 1 : 0), request.min_pending) ||
+  return reaches(consumer_.backlog() + (is_redelivery ? 1 : 0), request.min_pending) ||
          reaches(consumer_.pending().unacknowledged(), request.min_ack_pending);
 }
 

@@ -38,39 +38,17 @@ bool delivers_displaced(const JetStreamContext& context, const StreamReplica& ho
          !home.stream().config().is_async && feature_level(context) >= feature::kept_first_values;
 }
 
-// Also false if the answer would take an index page or a long search.
-[[gnu::noinline]] bool is_last_committed(const StreamReplica& home, const Consumer& consumer,
-                                         std::uint64_t sequence) {
-  constexpr std::uint64_t examined_max = 256;
-  constexpr std::uint64_t uncommitted_max = 1024;
-  const UnreadMessages& unread = consumer.unread();
-  const std::uint64_t committed = home.committed();
-  if (home.state().last_sequence() - committed > uncommitted_max ||
-      (consumer.config().deliver_policy == DeliverPolicy::last_per_subject &&
-       !consumer.config().is_watcher())) {
-    return false;  // a value may have been skipped, so the listing needs its successor
-  }
-  if (committed - sequence > examined_max || unread.replaced().last() > sequence ||
-      unread.displaced().next_present(sequence + 1) <= committed) {
-    return false;
-  }
-  const MessageFilter& filter = unread.filter();
-  const MessageTable& messages = filter.messages();
-  for (std::uint64_t at = sequence + 1; at <= committed; ++at) {
-    if (messages.has(at) && (filter.matches_all() || !messages.is_loaded(at) ||
-                             filter.examine(messages.subject_of(at).name()))) {
-      return false;
-    }
-  }
-  return true;
-}
-
 }  // namespace
 
 void MessageFeed::begin_round() {
   is_delayed_ = false;
   may_be_deposed_ = home_.replies().may_be_deposed();
   first_values_.check_limits();
+  UnreadMessages& unread = consumer_.unread();
+  unread.on_commit(home_.committed());
+  if (unread.take_has_skipped()) [[unlikely]] {
+    skipped_for_ = home_.state().last_sequence();
+  }
   if (!consumer_.config().settings.order_by.empty() && order_ == nullptr) {
     order_ = std::make_unique<OrderedDelivery>(context_, home_, consumer_);
     read_ahead_.clear();
@@ -89,7 +67,7 @@ void MessageFeed::end_round() {
     order_->request_commit();
     is_delayed_ = is_delayed_ || order_->awaits_commit();
   }
-  if (consumer_.left() == 0) {
+  if (pacer_.is_active() && consumer_.backlog() == 0) {
     pacer_.end_replay();
   }
   if (context_.step.memory.is_loaded()) {
@@ -171,6 +149,7 @@ std::uint64_t MessageFeed::prune_displaced() {
   if (displaced.count() > capacity) {
     for (auto count = displaced.count_in(0, home_.committed()); count > capacity; --count) {
       consumer_.unread().forget_displaced(displaced.next_present(0));
+      skipped_for_ = home_.state().last_sequence();
     }
     next.sequence = prune_displaced();
   }
@@ -259,6 +238,7 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
                            : !read_message(stored->bytes.view()))) {
       is_displaced ? consumer_.unread().forget_displaced(next.sequence)
                    : first_values_.stop("they cannot be read");
+      skipped_for_ = home_.state().last_sequence();
       continue;
     }
     if (stored == nullptr) {
@@ -281,18 +261,21 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
   return false;
 }
 
+// False if it may have skipped a value whose successor is not committed yet.
+bool MessageFeed::sees_all_committed() const {
+  constexpr std::uint64_t uncommitted_max = 1024;  // far below the limit of DisplacedMessages
+  return home_.committed() >= skipped_for_ &&
+         home_.state().last_sequence() - home_.committed() <= uncommitted_max &&
+         delivers_displaced(context_, home_, consumer_);
+}
+
 // Clients end a listing at 0, which steady writes would prevent if uncommitted messages counted.
 [[gnu::always_inline]] inline std::uint64_t MessageFeed::count_remaining(
     const NextMessage& next) const {
-  const UnreadMessages& unread = consumer_.unread();
-  const bool is_counted = next.deliveries == 1 && !unread.displaced().has(next.sequence);
-  const std::uint64_t left = consumer_.left() - (is_counted ? 1U : 0U);
-  const bool may_end_listing = consumer_.config().ack_policy == AckPolicy::none && left > 0 &&
-                               left <= home_.state().last_sequence() - home_.committed();
-  return may_end_listing && delivers_displaced(context_, home_, consumer_) &&
-                 is_last_committed(home_, consumer_, next.sequence)
-             ? 0
-             : left;
+  const std::uint64_t uncommitted = consumer_.unread().uncommitted();
+  const std::uint64_t count =
+      consumer_.backlog() + (uncommitted == 0 || sees_all_committed() ? 0 : uncommitted);
+  return count - (next.deliveries == 1 && count > 0 ? 1U : 0U);
 }
 
 [[gnu::always_inline]] inline void MessageFeed::write_ack_subject(const Ready& ready) {

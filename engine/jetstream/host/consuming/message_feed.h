@@ -76,6 +76,7 @@ class MessageFeed {
   // Returns the first that remains, or the largest number.
   std::uint64_t prune_displaced();
   bool choose_displaced(NextMessage& next, const NextChoice& stored);
+  bool sees_all_committed() const;
   std::uint64_t count_remaining(const NextMessage& next) const;
   void record_delivery(const NextMessage& next);
   void write_ack_subject(const Ready& ready);
@@ -94,6 +95,7 @@ class MessageFeed {
   std::string_view ack_subject_;          // in ack_text_
   std::array<NumberRun, 4> ack_numbers_;  // those after the count of deliveries
   std::size_t charged_pending_ = 0;       // the most pending messages since the last census
+  std::uint64_t skipped_for_ = 0;         // no skipped value has a later successor
   Instant overdue_since_ = Instant::never();
   Instant congested_since_ = Instant::never();
   Instant sent_at_;  // of the last delivery

@@ -158,7 +158,14 @@ std::uint64_t ConsumerSet::on_stored(std::uint64_t sequence, const StreamSubject
   bool is_needed = false;
   const auto& matching = by_filter_.find(subject.name());
   for (const std::uint32_t number : matching) {
-    is_needed = find(number)->unread().on_stored(sequence, subject) || is_needed;
+    UnreadMessages& unread = find(number)->unread();
+    if (unread.on_stored(sequence, subject)) {
+      is_needed = true;
+      if (!is_replaying_) {
+        unread.on_commit(committed_);
+        unread.mark_uncommitted(sequence);
+      }
+    }
     mark_active(number);
   }
   suspects_all_ = suspects_all_ || !is_needed;

@@ -67,6 +67,7 @@ class ConsumerSet {
   void remove(const Consumer& consumer);
   // Both return the work that they took beyond that of a few consumers; see WorkBudget.
   std::uint64_t on_stored(std::uint64_t sequence, const StreamSubject& subject);
+  void on_commit(std::uint64_t sequence) { committed_ = sequence; }
   // Unless the message is erased, pins it for the watchers that have yet to deliver it.
   RemovalEffect on_removed(const Stream::Removed& removed, std::string_view subject, Removal cause,
                            const std::shared_ptr<ReadPins>& pins);
@@ -110,6 +111,7 @@ class ConsumerSet {
   // Unless suspects_all_, an interest stream has unneeded messages only on these patterns.
   std::vector<std::string> suspected_patterns_;
   bool suspects_all_ = true;
+  std::uint64_t committed_ = 0;
   bool is_replaying_ = false;
 };
 

@@ -394,6 +394,7 @@ const SequenceSet* ReplicaState::displaced() const {
 }
 
 void ReplicaState::on_commit(std::uint64_t sequence) {
+  consumers_.on_commit(sequence);
   if (displaced_ != nullptr) {
     displaced_->on_commit(sequence);
     if (displaced_->sequences().empty()) {
