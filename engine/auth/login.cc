@@ -79,11 +79,15 @@ const User* find_by_certificate(const Authorization& authorization, const TlsFac
   if (const User* user = find_by_name(authorization, tls->subject); user != nullptr) {
     return user;
   }
-  const std::vector<std::string> attributes = name_attributes(tls->subject);
-  const auto found = std::ranges::find_if(authorization.users, [&](const User& user) {
-    return !attributes.empty() && user.nkey.empty() && name_attributes(user.name) == attributes;
-  });
-  return found == authorization.users.end() ? nullptr : &*found;
+  for (const std::vector<std::string>& attributes : user_name_candidates(tls->subject)) {
+    const auto found = std::ranges::find_if(authorization.users, [&](const User& user) {
+      return user.nkey.empty() && name_attributes(user.name) == attributes;
+    });
+    if (found != authorization.users.end()) {
+      return &*found;
+    }
+  }
+  return nullptr;
 }
 
 // "$2a$11$" of the first bcrypt hash that is configured; empty: there is none.

@@ -163,6 +163,16 @@ void PermissionSet::remember_reply(std::string_view reply, Instant now, MemoryBu
   }
 }
 
+std::unique_ptr<PermissionSet> PermissionSet::replace(std::unique_ptr<PermissionSet> before,
+                                                      std::unique_ptr<PermissionSet> after) {
+  if (before != nullptr && after != nullptr && after->responses_.has_value() &&
+      after->acl_ == nullptr) {
+    after->replies_ = std::move(before->replies_);
+    after->reply_memory_ = std::move(before->reply_memory_);
+  }
+  return after;
+}
+
 bool PermissionSet::is_reply_restricted(std::string_view subject) const {
   const auto found = replies_.find(subject);
   return found == replies_.end() || found->second.is_restricted;

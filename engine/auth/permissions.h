@@ -35,6 +35,11 @@ class PermissionSet {
                          DollarSubjects dollar_subjects = DollarSubjects::match_wildcards,
                          std::unique_ptr<TopicAcl> acl = nullptr);
 
+  // Returns `after`, which still permits the pending responses unless it has an ACL. Either may be
+  // null.
+  static std::unique_ptr<PermissionSet> replace(std::unique_ptr<PermissionSet> before,
+                                                std::unique_ptr<PermissionSet> after);
+
   // For a client, before the first question: the lists then treat "$JS.API.X" and X under this
   // prefix as one subject. Either spelling allows the latter, and either denies it.
   void set_own_domain(std::string api_prefix) { own_domain_prefix_ = std::move(api_prefix); }

@@ -82,6 +82,7 @@ void ClientSession::accept_login() {
   phase_ = Phase::ready;
   parser_.is_gate_open = true;
   wire_.disarm(TimerKind::authentication);
+  permissions_.reset();  // a second CONNECT inherits no pending response
   bind(user());
   if (!is_closing() && login_.jwt_facts() != nullptr && max_subscriptions() == 0) {
     close_with_error("maximum subscriptions exceeded", CloseReason::maximum_subscriptions);
@@ -150,9 +151,10 @@ void ClientSession::bind(const User* user) {
     account_ = account;
     account_->add_client();
   }
-  permissions_ = user != nullptr && user->permissions.has_value()
-                     ? std::make_unique<PermissionSet>(*user->permissions)
-                     : nullptr;
+  auto fresh = user != nullptr && user->permissions.has_value()
+                   ? std::make_unique<PermissionSet>(*user->permissions)
+                   : nullptr;
+  permissions_ = PermissionSet::replace(std::move(permissions_), std::move(fresh));
   if (permissions_ != nullptr) {
     permissions_->set_own_domain(own_domain_prefix(*context_.step.options));
   }
@@ -179,6 +181,13 @@ void ClientSession::apply_limits() {
 
 void ClientSession::on_options(const Options& before) {
   if (is_closing()) {
+    return;
+  }
+  if (context_.step.options->tls.policy == TlsPolicy::required && phase_ != Phase::tls &&
+      transport_ == nullptr && tls_facts_ == nullptr) {
+    // Without an error, after which some clients would not reconnect.
+    log(LogLevel::info, "Closing a plaintext connection: TLS is now required");
+    close(CloseReason::tls_handshake_failure, true);
     return;
   }
   apply_limits();

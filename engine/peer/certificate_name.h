@@ -2,7 +2,7 @@
 //
 // The host that is dialed; but where that is an address, learned from another server, the first
 // name that the configuration has for these servers: one certificate is made for all of them, and
-// few name addresses. Source: behaviour of nats-server 2.15.
+// few name addresses. Source: behaviour of nats-server 2.15. See also DialPeer::url_host.
 #pragma once
 
 #include <string>

@@ -209,6 +209,13 @@ void LeafSession::on_options() {
     close("the remote was removed from the configuration", true);
     return;
   }
+  // A dialed connection begins TLS after the hub's INFO.
+  const bool needs_tls = is_dialed() ? table_.remote_of(dial_)->tls.enabled && info_.client_id != 0
+                                     : options.leaf.tls.enabled;
+  if (needs_tls && phase_ != Phase::tls && transport_ == nullptr && tls_facts_ == nullptr) {
+    close("TLS is now required", true);
+    return;
+  }
   login_.recheck();
 }
 

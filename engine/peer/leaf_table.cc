@@ -208,6 +208,7 @@ void LeafTable::dial(std::uint32_t number, Remote& remote) {
   wish.address = remote.addresses[remote.address];
   wish.address.port = url.port;
   wish.host = certificate_name(url.host, remote.options.urls);
+  wish.url_host = url.host;
   wish.leaf_remote = remote.place;
   if (url.is_websocket) {
     const LeafRemote& options = remote.options;

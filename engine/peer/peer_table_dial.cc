@@ -385,7 +385,9 @@ DialPeer PeerTable::wish_for(const Target& target, DialTicket ticket, Duration p
           target.address,
           certificate_name(seed->second.url.host, step_.options->cluster.routes),
           0,
-          patience};
+          patience,
+          std::nullopt,
+          seed->second.url.host};
 }
 
 DialPeer PeerTable::dial_beside(DialTicket dial, DialTicket ticket, Duration patience) const {

@@ -121,6 +121,7 @@ struct DialPeer {
   std::uint32_t leaf_remote = 0;   // of kind leaf: which of LeafOptions.remotes, for its TLS files
   Duration patience = seconds(3);  // after that the dial has failed
   std::optional<WebSocketDial> websocket{};
+  std::string url_host{};  // if this is an IP address, a certificate may have it instead of `host`
 };
 
 struct Output {

@@ -1,4 +1,5 @@
 // A distinguished name has the same attributes in reverse order, and with spaces between them.
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,10 @@ void run_target(std::string_view input) {
   }
   law(input.ends_with('\\') || name_attributes(reversed) == attributes,
       "neither order nor spaces count", reversed);
+  for (const std::vector<std::string>& each : user_name_candidates(input)) {
+    law(!each.empty() && std::ranges::includes(attributes, each), "a candidate adds no attribute",
+        input);
+  }
 }
 
 }  // namespace rubus::fuzz

@@ -167,7 +167,8 @@ void ShardLoop::begin_dialed_tls(TcpSocket& socket) {
     return;
   }
   socket.state.phase = TlsPhase::handshaking;
-  socket.tls = std::make_unique<TlsStream>(std::move(tls), socket.dialed->host);
+  socket.tls =
+      std::make_unique<TlsStream>(std::move(tls), socket.dialed->host, socket.dialed->url_host);
   if (send_ciphertext(socket) && socket.state.has_input && !socket.state.paused) {
     socket.state.has_input = false;
     queue_ready(socket);

@@ -29,6 +29,7 @@ HandshakePlan plan_websocket_dial(const DialPeer& peer, std::shared_ptr<const Tl
   };
   plan.timeout = peer.patience;
   plan.host = peer.host;
+  plan.url_host = peer.url_host;
   plan.request = websocket::upgrade_request(peer, key);
   return plan;
 }
@@ -38,7 +39,7 @@ Handshake::Handshake(std::shared_ptr<const HandshakePlan> plan) : plan_(std::mov
   if (plan_->tls == nullptr) {
     send(plan_->request);
   } else if (plan_->is_dialed()) {
-    result_.tls = std::make_unique<TlsStream>(plan_->tls, plan_->host);
+    result_.tls = std::make_unique<TlsStream>(plan_->tls, plan_->host, plan_->url_host);
   } else {
     result_.tls = std::make_unique<TlsStream>(plan_->tls);
   }

@@ -31,6 +31,7 @@ struct HandshakePlan {
   Duration timeout;
   // Set on the side that dialed.
   std::string host;
+  std::string url_host;
   std::string request;
 
   bool is_dialed() const { return !request.empty(); }

@@ -102,6 +102,8 @@ bool believe(SSL_CTX* context, const std::string& ca_file, std::string& problem)
     problem = "failed to parse root ca certificate: " + ca_file + ": " + take_tls_error();
     return false;
   }
+  // As in Go, every certificate of the file is trusted, also an intermediate without its root.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(ca_file.c_str()));
   return true;
 }

@@ -162,6 +162,21 @@ std::vector<std::string> verified_chain_pem(const SSL* stream) {
   return texts;
 }
 
+// Overrules only a wrong host name. OpenSSL then goes on with its other checks.
+int accept_dialed_address(int is_valid, X509_STORE_CTX* check) {
+  if (is_valid != 0 || X509_STORE_CTX_get_error(check) != X509_V_ERR_HOSTNAME_MISMATCH) {
+    return is_valid;
+  }
+  const auto* const stream = static_cast<const SSL*>(
+      X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const auto* const address = static_cast<const char*>(SSL_get_ex_data(stream, 0));
+  if (X509_check_ip_asc(X509_STORE_CTX_get0_cert(check), address, 0) != 1) {
+    return 0;
+  }
+  X509_STORE_CTX_set_error(check, X509_V_OK);
+  return 1;
+}
+
 }  // namespace
 
 TlsStream::TlsStream(std::shared_ptr<const TlsContext> context)
@@ -170,9 +185,16 @@ TlsStream::TlsStream(std::shared_ptr<const TlsContext> context)
   SSL_set_accept_state(stream_.get());
 }
 
-TlsStream::TlsStream(std::shared_ptr<const TlsContext> context, const std::string& host)
-    : context_(std::move(context)), stream_(SSL_new(context_->handle())) {
+TlsStream::TlsStream(std::shared_ptr<const TlsContext> context, const std::string& host,
+                     std::string url_host)
+    : context_(std::move(context)),
+      stream_(SSL_new(context_->handle())),
+      url_host_(std::move(url_host)) {
   connect_pipe();
+  if (SSL_get_verify_callback(stream_.get()) == nullptr) {
+    SSL_set_ex_data(stream_.get(), 0, url_host_.data());
+    SSL_set_verify(stream_.get(), SSL_get_verify_mode(stream_.get()), &accept_dialed_address);
+  }
   SSL_set_connect_state(stream_.get());
   // Digits are compared with the addresses in the certificate and are no name to ask for.
   X509_VERIFY_PARAM* const rules = SSL_get0_param(stream_.get());

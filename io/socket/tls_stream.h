@@ -32,7 +32,9 @@ class TlsStream {
   // The side that accepted.
   explicit TlsStream(std::shared_ptr<const TlsContext> context);
   // The side that dialed `host`, which the other side's certificate must bear: begins at once.
-  TlsStream(std::shared_ptr<const TlsContext> context, const std::string& host);
+  // If `url_host` is an IP address, the certificate may have that instead.
+  TlsStream(std::shared_ptr<const TlsContext> context, const std::string& host,
+            std::string url_host = {});
   TlsStream(const TlsStream&) = delete;
   TlsStream& operator=(const TlsStream&) = delete;
   ~TlsStream();
@@ -71,6 +73,7 @@ class TlsStream {
 
   std::shared_ptr<const TlsContext> context_;
   std::unique_ptr<SSL, Free> stream_;
+  std::string url_host_;
   std::string_view incoming_;
   std::string outgoing_;
   std::size_t outgoing_begin_ = 0;

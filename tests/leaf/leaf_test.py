@@ -498,6 +498,23 @@ class Tls(LeafCase):
         leaf.server.signal(signal.SIGHUP)
         sp.wait_until(lambda: not self.leafs(leaf), "the link closes")
 
+    def test_a_reload_that_requires_tls_closes_a_plaintext_link(self):
+        block = f'tls {{cert_file: "{self.made.server_cert}", key_file: "{self.made.server_key}"}}'
+        hub = self.hub(leafnodes="authorization {timeout: 5}\n# TLS\n")
+        leaf = self.leaf(hub, remote="# TLS\n")
+        if not (hub.is_rubus and leaf.is_rubus):
+            self.skipTest("tests the reload of Rubus")
+        self.wait_linked(hub.start(), leaf.start())
+        for node in (hub, leaf):
+            file = pathlib.Path(node.file)
+            plain = file.read_text()
+            file.write_text(plain.replace("# TLS", block))
+            node.server.signal(signal.SIGHUP)
+            self.wait_unlinked(node)
+            file.write_text(plain)
+            node.server.signal(signal.SIGHUP)
+            self.wait_linked(hub, leaf)
+
     def test_a_hub_that_asks_for_a_certificate_gets_one_or_refuses(self):
         hub = self.hub(leafnodes=self.hub_block(
             f', ca_file: "{self.made.ca}", verify: true')).start()

@@ -289,6 +289,14 @@ class ServerSettings(OperatorCase):
         self.assertEqual(server.wait_exit(), 1)
         self.assertIn(error, server.log())
 
+    def test_an_expired_operator_is_reported(self):
+        claims = {"type": "operator", "system_account": self.system.public}
+        self.operator_token = encode(self.operator, self.operator.public, claims, exp=now() - 60)
+        if is_rubus():
+            self.assertIn("does not enforce", self.serve().log())
+        else:
+            self.assert_no_start("expired")
+
     def test_configurations_that_do_not_start(self):
         for error, extra in [
             ("Accounts to be configured", "accounts {A {}}"),

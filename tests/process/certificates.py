@@ -21,21 +21,22 @@ def _openssl(*arguments):
         raise RuntimeError(f"openssl {' '.join(arguments)}: {done.stderr}")
 
 
-def authority(directory, name):
+def authority(directory, name, issuer=None):
     key, cert = (os.path.join(directory, f"{name}.{kind}") for kind in ("key", "pem"))
     _openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
              "-keyout", key, "-out", cert, "-days", "2", "-subj", f"/O=Interop/CN={name}",
-             "-addext", "keyUsage=critical,keyCertSign,cRLSign")
+             "-addext", "keyUsage=critical,keyCertSign,cRLSign",
+             *(("-CA", issuer[0], "-CAkey", issuer[1]) if issuer else ()))
     return cert, key
 
 
-def sign(directory, name, ca, ca_key, extensions):
+def sign(directory, name, ca, ca_key, extensions, subject=None):
     key, request, cert, extension_file = (
         os.path.join(directory, f"{name}.{kind}") for kind in ("key", "csr", "pem", "ext"))
     with open(extension_file, "w", encoding="ascii") as out:
         out.write("basicConstraints=CA:FALSE\nkeyUsage=digitalSignature\n" + extensions)
     _openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-             "-keyout", key, "-out", request, "-subj", f"/O=Interop/CN={name}")
+             "-keyout", key, "-out", request, "-utf8", "-subj", subject or f"/O=Interop/CN={name}")
     _openssl("x509", "-req", "-in", request, "-CA", ca, "-CAkey", ca_key, "-CAcreateserial",
              "-out", cert, "-days", "2", "-extfile", extension_file)
     return cert, key

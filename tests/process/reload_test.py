@@ -4,6 +4,7 @@
 Usage: reload_test.py [--server PATH] [TEST]...
 """
 
+import os
 import signal
 
 import process_case
@@ -87,6 +88,25 @@ class Reload(ProcessCase):
                          "-ERR 'Permissions Violation for Subscription to \"baz\" (sid \"2\")'")
         bob.send("PUB baz 1\r\nx\r\nPUB foo 1\r\ny\r\n")
         self.assertEqual(bob.flush(), ["MSG foo 1 1", "y"])
+
+    def test_a_pending_response_outlasts_a_change_but_not_the_loss_of_allow_responses(self):
+        users = TWO_USERS.replace("subscribe:", "publish: own, allow_responses: true, subscribe:")
+        server, file = self.start_with(users % "ask")
+        alice = self.connect(server, {"user": "alice", "pass": "a"})
+        bob = self.connect(server, {"user": "bob", "pass": "b"})
+        if "rubus" not in os.path.basename(process_case.BINARY):
+            self.skipTest("nats-server keeps it only when an account's JWT changes")
+        bob.send("SUB ask 1\r\n")
+        bob.flush()
+        alice.send("PUB ask first 0\r\n\r\nPUB ask second 0\r\n\r\n")
+        alice.flush()
+        self.assertTrue(self.reload(server, file, users % "ask, more"), self.verdict)
+        bob.flush()
+        bob.send("PUB first 0\r\n\r\n")
+        self.assertEqual(bob.flush(), [])
+        self.assertTrue(self.reload(server, file, users.replace("true", "false") % "ask"))
+        bob.send("PUB second 0\r\n\r\n")
+        self.assertEqual(bob.flush(), ["-ERR 'Permissions Violation for Publish to \"second\"'"])
 
     def test_authorization_that_appears_sends_anonymous_clients_away(self):
         server, file = self.start_with("")

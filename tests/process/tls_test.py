@@ -5,6 +5,7 @@ Usage: tls_test.py [--server PATH] [TEST]...
 """
 
 import json
+import os
 import signal
 import ssl
 
@@ -163,6 +164,49 @@ class Tls(ProcessCase):
             client.send(HELLO)
             self.assertEqual(client.line_but_ping(),
                              "PONG" if is_admitted else "-ERR 'Authorization Violation'", name)
+
+    def admits(self, config, files):
+        server, _ = self.start_with(config)
+        client, context = self.open(server), self.context()
+        context.load_cert_chain(*files)
+        self.info(client)
+        try:
+            self.secure(client, context).send(HELLO)
+            return client.line_but_ping() == "PONG"
+        except (OSError, AssertionError):
+            return False
+
+    def test_a_user_is_named_by_the_short_form_of_the_subject(self):
+        for subject, names in {
+            "/O=x/CN=a/emailAddress=a@b.test": {"CN=a,O=x": True, "CN=a": False},
+            "/DC=x/CN=Users/CN=a": {"CN=a,DC=x": True, "CN=a": True, "CN=Users,DC=x": False,
+                                    "CN=a,DC=y": False},
+            "/O=M\u00fcller/CN=a": {r"CN=a,O=M\C3\BCller": True},
+        }.items():
+            files = certificates.sign(self.workspace.path, "user", *self.made[:2], "", subject)
+            for name, is_admitted in names.items():
+                config = (self.verifying(", verify_and_map: true")
+                          + f"authorization {{ users: [ {{ user: '{name}' }} ] }}\n")
+                self.assertEqual(self.admits(config, files), is_admitted, (subject, name))
+
+    def test_an_intermediate_in_the_ca_file_is_trusted_without_its_root(self):
+        root = self.made[:2]
+        trusted = certificates.authority(self.workspace.path, "intermediate", root)
+        for issuer in (trusted, root):
+            files = certificates.sign(self.workspace.path, "user", *issuer, "")
+            config = self.block(f', ca_file: "{trusted[0]}", verify: true')
+            self.assertEqual(self.admits(config, files), issuer is trusted)
+
+    def test_a_reload_that_requires_tls_closes_plaintext_clients(self):
+        if "rubus" not in os.path.basename(process_case.BINARY):
+            self.skipTest("nats-server keeps them")
+        server, file = self.start_with("")
+        client = self.open(server)
+        self.info(client)
+        self.assert_serves(client)
+        self.rewrite(file, self.verifying())
+        server.signal(signal.SIGHUP)
+        self.assertTrue(client.is_closed())
 
     def test_a_certificate_of_nobody_is_refused(self):
         server, _ = self.start_with(

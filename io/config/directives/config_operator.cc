@@ -56,6 +56,9 @@ void read_operator_jwt(ConfigReading& reading, const Field& field, const std::st
   const std::string token(find_jwt(file.text));
   if (const std::optional<Jwt> jwt = file.error ? std::nullopt : verify_jwt(token, error)) {
     trust_operator(reading, *jwt, error);
+    if (jwt->claims.expires != WallTime()) {
+      field.remark("has a JWT with an expiry, which Rubus does not enforce");
+    }
     reading.config.engine.authorization.operators.jwts.push_back(token);
   }
   if (!error.empty()) {

@@ -297,6 +297,7 @@ TEST(RouteSession, a_certificate_names_what_is_configured_where_an_address_was_t
   }
   ASSERT_EQ(harness.dials().size(), 2u);
   EXPECT_EQ(harness.dials()[0].host, "nodes");
+  EXPECT_EQ(harness.dials()[0].url_host, "10.0.0.3");
   EXPECT_EQ(harness.dials()[1].host, "node-d");
 }
 

@@ -312,6 +312,21 @@ TEST(TlsStream, a_dialed_host_is_believed_by_the_name_or_address_in_its_certific
   }
 }
 
+TEST(TlsStream, the_dialed_address_replaces_only_the_name_check) {
+  const Certificate own("dialed", "IP:127.0.0.1");
+  const Certificate other("other", "IP:127.0.0.1");
+  const auto connects = [&own](const Certificate& trusted, const char* url_host) {
+    TlsStream accepting(context_of(files_of(own), false));
+    TlsStream dialing(dialing_context_of(trusting(trusted)), "localhost", url_host);
+    settle(dialing, accepting);
+    return dialing.has_been_established();
+  };
+  EXPECT_TRUE(connects(own, "127.0.0.1"));
+  EXPECT_FALSE(connects(own, "127.0.0.2"));
+  EXPECT_FALSE(connects(own, "localhost"));
+  EXPECT_FALSE(connects(other, "127.0.0.1"));
+}
+
 TEST(TlsStream, a_star_in_a_certificate_stands_for_one_word_also_before_a_single_one) {
   const Certificate own("star", "DNS:*.nats-headless");
   for (const auto& [host, is_believed] :
