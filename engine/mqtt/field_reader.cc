@@ -49,6 +49,7 @@ Property FieldReader::property() {
     case PropertyId::payload_format:
     case PropertyId::request_problem_information:
     case PropertyId::request_response_information:
+    case PropertyId::subscription_identifiers_available:
       read.number = byte();
       require(read.number <= 1, Reason::protocol_error, "a flag property is neither 0 nor 1");
       return read;

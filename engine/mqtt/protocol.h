@@ -78,6 +78,7 @@ enum class PropertyId : std::uint8_t {
   topic_alias = 0x23,
   user_property = 0x26,
   maximum_packet_size = 0x27,
+  subscription_identifiers_available = 0x29,
 };
 
 inline constexpr std::uint32_t packet_bytes_max = 268'435'455 + 5;

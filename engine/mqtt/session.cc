@@ -441,8 +441,9 @@ bool Session::reserve_memory(std::uint64_t bytes, std::string_view what) {
 
 void Session::apply_permissions() {
   release_memory(permissions_ == nullptr ? 0 : permissions_->acl_bytes());
-  permissions_ = client_permissions(*context_.step.options, listener().mosquitto,
-                                    {user(), username_, client_id_, tls()});
+  auto fresh = client_permissions(*context_.step.options, listener().mosquitto,
+                                  {user(), username_, client_id_, tls()});
+  permissions_ = PermissionSet::replace(std::move(permissions_), std::move(fresh));
   memory_.add(permissions_ == nullptr ? 0 : permissions_->acl_bytes());
 }
 
@@ -482,6 +483,8 @@ void Session::on_timer(const Timer& timer) {
   }
   if (timer.kind == TimerKind::stall) {
     run();
+  } else if (timer.kind == wake_timer) {
+    wake();
   } else if (timer.kind == TimerKind::ping) {
     on_keep_alive_timer();
   } else if (timer.kind == TimerKind::write_deadline) {

@@ -88,6 +88,23 @@ def overlapping_filters_deliver_one_copy(t, connect):
     client.quiet()
 
 
+@case5()
+def node_red_is_offered_no_identifiers(t):
+    for name, expected in (("nodered", int(not t.is_rubus)), ("other", 1)):
+        connack = t.connect(client_id=name + t.prefix).connack
+        equal(connack.properties.get("identifiers_available", 1), expected)
+
+
+@each_session()
+def suback_precedes_the_effect_of_a_later_publish(t, connect):
+    client = connect()
+    for name in "abcde":
+        client.send(t.encode.subscribe([(t / name, 1)]), t.encode.publish(t / name, name))
+        client.expect(p.SUBACK)
+        equal(client.unread, [])
+        client.receives(name)
+
+
 @each_session(None, "3.8.3-3")
 def no_local_skips_own_messages(t, connect):
     client = connect().subscribe(t / "a", 2 | p.NO_LOCAL).subscribe(t / "echo")
