@@ -18,9 +18,8 @@ void FilterRequests::on_request(PacketType type, const FilterRequest& request) {
   if (is_subscribe && context_.links.sync_shards(session_.id())) {
     pending.sync = ++syncs_begun_;
   }
-  if (is_subscribe && due_subacks_++ == 0 && !session_.is_closing()) {
-    holds_until_ = context_.step.now + hold_time_max;
-    session_.wake_after(hold_time_max);
+  if (is_subscribe) {
+    session_.outbox().on_subscribe();
   }
   session_.check_link();
   add(std::move(pending));
@@ -143,7 +142,6 @@ void FilterRequests::answer_finished() {
          requests_.front().sync <= syncs_done_) {
     Request request = std::move(requests_.front());
     requests_.pop_front();
-    due_subacks_ -= request.answer == PacketType::suback ? 1U : 0U;
     memory_.set(memory_.bytes() - request.bytes);
     for (const Change& change : request.changes) {
       if (is_failure(stored_.front())) {
@@ -158,6 +156,9 @@ void FilterRequests::answer_finished() {
     if (request.answer != PacketType::reserved) {
       session_.send(encode_filter_results(session_.client(), request.answer, request.packet_id,
                                           request.results));
+    }
+    if (request.answer == PacketType::suback) {
+      session_.outbox().on_suback();
     }
   }
 }

@@ -30,11 +30,8 @@ class FilterRequests {
   void on_stored(Reason result);
   void on_shards_synced();
   bool is_congested() const { return memory_.bytes() > pending_bytes_max; }
-  // Clients expect a SUBACK before the response to a later PUBLISH. See ADR 176.
-  bool holds_publishes() const { return due_subacks_ > 0 && context_.step.now < holds_until_; }
 
  private:
-  static constexpr Duration hold_time_max = milliseconds(500);
   static constexpr std::uint64_t pending_bytes_max = 65'536;
 
   struct Change {
@@ -64,8 +61,6 @@ class FilterRequests {
   FilterSet& filters_;
   SlimDeque<Request> requests_;
   SlimDeque<Reason> stored_;  // the results of the oldest changes
-  std::size_t due_subacks_ = 0;
-  Instant holds_until_;
   std::uint32_t changes_ = 0;
   std::uint32_t widened_ = 0;  // up to this change, new filters take live copies
   std::uint64_t syncs_begun_ = 0;

@@ -11,6 +11,10 @@ namespace rubus::mqtt {
 namespace {
 
 constexpr std::uint64_t in_flight_entry_bytes = 8;
+// MQTT.js reports a SUBACK only after the other packets of the same read.
+constexpr Duration suback_lead = milliseconds(10);
+constexpr Duration suback_wait_max = milliseconds(500);
+constexpr std::uint64_t suback_wait_bytes_max = 65'536;
 
 Slice slice_of(const Slice& source, std::string_view part) {
   return source.part(static_cast<std::size_t>(&part.front() - source.data()), part.size());
@@ -19,6 +23,12 @@ Slice slice_of(const Slice& source, std::string_view part) {
 }  // namespace
 
 bool Outbox::send(const StateDelivery& delivery, const Slice* source) {
+  // A message of a persistent queue cannot wait here, and must not overtake.
+  if (is_holding() && (delivery.packet_id != 0 || delivery.message.expiry == 0U ||
+                       queued_bytes_ + delivery.message.payload.size() >
+                           std::min(suback_wait_bytes_max, queued_bytes_max() / 4))) [[unlikely]] {
+    release();
+  }
   Workspace& workspace = *step_.mqtt_workspace;
   const StateMessage& given = delivery.message;
   if (!subject_to_topic(given.subject, workspace.topic)) [[unlikely]] {
@@ -40,7 +50,8 @@ bool Outbox::send(const StateDelivery& delivery, const Slice* source) {
                   given.payload,
                   Wire::copies(given.payload.size()) ? nullptr : source,
                   given.expiry};
-  if (delivery.packet_id != 0 || (queue_.empty() && has_window(given.qos))) [[likely]] {
+  if (delivery.packet_id != 0 || (queue_.empty() && !is_holding() && has_window(given.qos)))
+      [[likely]] {
     return write(message);
   }
   enqueue(message);
@@ -162,7 +173,8 @@ void Outbox::enqueue(const Message& message) {
                 step_.now,
                 message.expiry,
                 message.head.qos,
-                message.head.retain};
+                message.head.retain,
+                awaited_};
   // A reference must not keep a much larger block alive.
   if (message.source != nullptr && message.source->block_capacity() <= 4 * message.payload.size()) {
     queued.large_payload = slice_of(*message.source, message.payload);
@@ -179,7 +191,7 @@ void Outbox::enqueue(const Message& message) {
 
 void Outbox::drain() {
   Workspace& workspace = *step_.mqtt_workspace;
-  while (!queue_.empty() && has_window(queue_.front().qos)) {
+  while (!queue_.empty() && queue_.front().awaited <= released_ && has_window(queue_.front().qos)) {
     const Queued next = std::move(queue_.front());
     queue_.pop_front();
     queue_memory_.set(queue_memory_.bytes() - next.heap_bytes());
@@ -202,6 +214,44 @@ void Outbox::drain() {
     }
     workspace.properties = next.properties;
     write(message);
+  }
+}
+
+void Outbox::arm_hold_timer() {
+  const bool is_answered = answered_ > released_;
+  releasing_ = is_answered ? answered_ : awaited_;
+  wire_.arm(hold_timer, is_answered ? suback_lead : suback_wait_max);
+}
+
+void Outbox::on_suback() {
+  ++answered_;
+  if (!is_holding()) {
+    released_ = std::max(released_, answered_);
+  } else if (answered_ == released_ + 1) {
+    arm_hold_timer();
+  }
+}
+
+void Outbox::on_timer() {
+  released_ = std::max(released_, releasing_);
+  drain();
+  if (is_holding()) {
+    arm_hold_timer();
+  }
+}
+
+void Outbox::hold_for_subacks() {
+  const bool was_holding = is_holding();
+  awaited_ = subscribes_;
+  if (is_holding() && !was_holding) [[unlikely]] {
+    arm_hold_timer();
+  }
+}
+
+void Outbox::release() {
+  if (is_holding()) {
+    released_ = std::max(awaited_, answered_);
+    drain();
   }
 }
 

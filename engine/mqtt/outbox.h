@@ -31,6 +31,15 @@ class Outbox {
   bool acknowledge(PacketType type, const Acknowledgement& acknowledgement);
   void clear();
 
+  // Clients expect a SUBACK before the response to a later PUBLISH. See ADR 176.
+  static constexpr TimerKind hold_timer = TimerKind::handshake;
+  void on_subscribe() { ++subscribes_; }
+  void on_suback();
+  // Later messages wait for the SUBACKs that are due now, or for release().
+  void hold_for_subacks();
+  void on_timer();
+  void release();
+
   std::uint64_t queued_bytes() const { return queued_bytes_; }
   // Publishers should slow down.
   bool is_behind() const;
@@ -62,6 +71,7 @@ class Outbox {
     std::optional<std::uint32_t> expiry;
     std::uint8_t qos = 0;
     bool retain = false;
+    std::uint64_t awaited = 0;
 
     std::uint64_t heap_bytes() const {
       return 384 + topic.size() + properties.size() + small_payload.size();
@@ -69,6 +79,8 @@ class Outbox {
   };
 
   void encode_properties(const StateDelivery& delivery);
+  void arm_hold_timer();
+  bool is_holding() const { return awaited_ > released_; }
   bool has_window(std::uint8_t qos) const;
   std::uint64_t queued_bytes_max() const;
   void enqueue(const Message& message);
@@ -84,6 +96,12 @@ class Outbox {
   std::uint16_t last_packet_id_ = 0;
   SlimDeque<Queued> queue_;
   std::uint64_t queued_bytes_ = 0;
+  // Numbers of SUBSCRIBE packets.
+  std::uint64_t subscribes_ = 0;
+  std::uint64_t answered_ = 0;
+  std::uint64_t awaited_ = 0;
+  std::uint64_t releasing_ = 0;  // when the timer fires
+  std::uint64_t released_ = 0;   // answered, or no longer awaited
   Instant last_progress_;
   SortedMap<std::string, std::uint16_t> aliases_;
   MemoryCharge queue_memory_{step_.memory, MemoryUse::queues};

@@ -38,6 +38,7 @@ bool exceeds(std::size_t size, std::int64_t limit) {
 }  // namespace
 
 MaybeError Publisher::on_publish(const Publish& publish) {
+  session_.outbox().hold_for_subacks();
   StateMessage message;
   const MaybeError error = translate(publish, message);
   if (error.has_value() || message.subject.empty()) [[unlikely]] {

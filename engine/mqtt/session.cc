@@ -55,9 +55,8 @@ void Session::on_bytes(const Slice& bytes) {
     return;
   }
   last_activity_ = context_.step.wall;
-  if (bytes.size() >= 512) {
-    wire_.keepalive.on_input(
-        context_.step.now);  // a large packet may take longer than the interval
+  if (bytes.size() >= 512) {  // a large packet may take longer than the interval
+    wire_.keepalive.on_input(context_.step.now);
   }
   if (has_unread_input()) {
     intake_.hold(bytes);
@@ -483,8 +482,8 @@ void Session::on_timer(const Timer& timer) {
   }
   if (timer.kind == TimerKind::stall) {
     run();
-  } else if (timer.kind == wake_timer) {
-    wake();
+  } else if (timer.kind == Outbox::hold_timer) {
+    outbox_.on_timer();
   } else if (timer.kind == TimerKind::ping) {
     on_keep_alive_timer();
   } else if (timer.kind == TimerKind::write_deadline) {
@@ -558,6 +557,7 @@ void Session::end(CloseReason reason, const MaybeError& told, bool after_flush) 
   if (is_closing()) {
     return;
   }
+  outbox_.release();
   if (told.has_value() && after_flush && phase_ != Phase::awaiting_connect) {
     const std::string packet = phase_ == Phase::ready ? encode_disconnect(client_, *told)
                                                       : encode_connect_refusal(client_, *told);

@@ -80,7 +80,7 @@ class Session final : public ClientConnection, private SessionClient {
   const ListenerOptions& listener() const {
     return context_.step.options->mqtt_listener_at(login_.mqtt_listener());
   }
-  void wake_after(Duration delay) { wire_.arm(wake_timer, delay); }
+  Outbox& outbox() { return outbox_; }
   void schedule_statistics(Duration delay) { wire_.arm(statistics_timer, delay); }
   std::int64_t payload_max() const { return payload_max_; }
   // A negative limit becomes a very large one.
@@ -105,7 +105,6 @@ class Session final : public ClientConnection, private SessionClient {
 
   // It has no other use once CONNECT has arrived.
   static constexpr TimerKind statistics_timer = TimerKind::authentication;
-  static constexpr TimerKind wake_timer = TimerKind::handshake;
 
   friend SessionClient;
   void on_session_opened(bool is_present, bool persists,
@@ -127,12 +126,9 @@ class Session final : public ClientConnection, private SessionClient {
            is_link_congested_ || publisher_.is_congested() || requests_.is_congested() ||
            (is_packet_deferred_ && must_defer_packet());
   }
-  // A change of subscriptions must not overtake the client's earlier messages, nor the reverse.
+  // A change of subscriptions must not overtake the client's earlier messages.
   bool must_defer_packet() const {
     const PacketType type = framer_.packet().type();
-    if (type == PacketType::publish) {
-      return requests_.holds_publishes();
-    }
     return (type == PacketType::subscribe || type == PacketType::unsubscribe) && link_ != nullptr &&
            link_->has_pending_publishes();
   }
