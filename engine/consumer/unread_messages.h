@@ -52,7 +52,7 @@ class UnreadMessages {
   void keep_first_values(bool keeps);
   // Call before on_removed(). Returns true if the message has become one of replaced().
   bool keep_if_first_value(std::uint64_t sequence);
-  // Whether a first value has left the stream without being kept, since the last call.
+  // Whether it may have skipped a removed value since the last call.
   bool take_has_skipped() { return std::exchange(has_skipped_, false); }
   void forget_replaced(std::uint64_t up_to) { replaced_.remove(0, up_to); }
 
@@ -67,6 +67,11 @@ class UnreadMessages {
   void forget_displaced(std::uint64_t up_to) { displaced_.remove(0, up_to); }
   // For the delivery of one of replaced() or displaced().
   void advance_past_removed(std::uint64_t sequence);
+
+  // Call before on_removed(), for a deletion or purge on the leader.
+  void note_deletion(const Stream::Removed& removed);
+  // The lowest unread one of those since the last call, or the largest number.
+  std::uint64_t take_first_deleted() { return std::exchange(first_deleted_, UINT64_MAX); }
 
   // The part of size() that was not committed at the last on_commit(). Only the leader counts it,
   // and only for messages that it has stored since the position or the filter was set.
@@ -127,6 +132,7 @@ class UnreadMessages {
   SequenceSet displaced_;
   SequenceSet uncommitted_;
   std::uint64_t committed_ = 0;
+  std::uint64_t first_deleted_ = UINT64_MAX;
   bool is_keeping_ = false;
   bool has_skipped_ = false;
 };

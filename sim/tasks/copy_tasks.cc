@@ -345,6 +345,44 @@ void add_quiet_edge(Scenario& scenario) {
   scenario.knobs.peer_ping_ms = 120'000;
 }
 
+// The client acts as a mirror on the leader's server, which cannot commit a deletion.
+void lose_a_deletion(TaskWorld& world) {
+  world.create_stream("S");
+  require(world.publish({{"S.a", 100}, {"S.b", 100}, {"S.c", 100}}).stored == 3, "a publish fails");
+  const std::uint32_t leader = world.leader_of("S");
+  world.api("CONSUMER.CREATE.S", R"({"stream_name":"S","config":{"ack_policy":"none",)"
+                                 R"("direct":true,"deliver_subject":"copy"}})");
+  LoadConnection client(world.stage(), world.nodes()[leader], "client", "answer");
+  world.wait(milliseconds(50));
+  world.inject({FaultKind::partition, {leader}, {}, 4'000'000, 0});
+  if (one_in(world, 2)) {
+    client.publish("$JS.API.STREAM.MSG.DELETE.S", "answer", R"({"seq":2})");
+  } else {
+    client.publish("$JS.API.STREAM.PURGE.S", "answer", R"({"filter":"S.b"})");
+  }
+  client.flush();
+  world.wait(milliseconds(20));
+  LoadConnection mirror(world.stage(), world.nodes()[leader], "client", "copy");
+  world.wait(seconds(12));
+  std::string subjects;
+  mirror.read([&subjects](const Frame& frame) { subjects += frame.subject; });
+  require(subjects.starts_with("S.a") && subjects.find("S.b") <= subjects.find("S.c"),
+          "a mirror passes an uncommitted deletion, and gets " + subjects);
+  client.close();
+  mirror.close();
+}
+
+void drain_a_trickle(TaskWorld& world) {
+  world.create_stream("Q", R"(,"retention":"workqueue")");
+  world.create_stream("C", R"(,"sources":[{"name":"Q"}])");
+  for (int count = 0; count < 100; ++count) {
+    store_messages(world, "Q.job", 1);
+    world.wait(milliseconds(100));
+  }
+  const std::string info = world.api("STREAM.INFO.Q");
+  require(number_in(info, "messages") <= 20, "copied messages stay in a work queue: " + info);
+}
+
 }  // namespace
 
 std::vector<Task> copy_tasks() {
@@ -380,6 +418,11 @@ std::vector<Task> copy_tasks() {
            .memory_mib = 128,
            .has_random_faults = false,
            .configure = prepare_slow_links},
+          {.name = "copies/lost_deletion",
+           .play = lose_a_deletion,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "copies/trickle", .play = drain_a_trickle, .has_random_faults = false},
           {.name = "copies/backups", .play = back_up_at_random_points}};
 }
 

@@ -73,8 +73,10 @@ bool PushTarget::is_bound() {
 void PushTarget::on_delivered(std::uint64_t bytes) {
   if (consumer_.config().flow_control) {
     flow_.sent += bytes;
+    const Instant now = context_.step.now;
+    flow_.request_at = std::min(flow_.request_at, now + consumer_.config().idle_heartbeat);
     if (flow_.sent > flow_.window / 2 ||
-        (acks_by_flow_control() && consumer_.pending().room() == 0)) {
+        (acks_by_flow_control() && (consumer_.pending().room() == 0 || now >= flow_.request_at))) {
       request_flow_reply();
     }
   }
@@ -88,6 +90,7 @@ void PushTarget::request_flow_reply() {
   flow_.reply = "$JS.FC." + ack_scope_ + stream_.config().name + "." + consumer_.name() + "." +
                 context_.tokens.token(4);
   flow_.requested = flow_.sent;
+  flow_.request_at = Instant::never();
   send_status(flow_.reply, status_block("100 FlowControl Request", {}));
 }
 

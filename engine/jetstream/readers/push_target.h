@@ -54,9 +54,10 @@ class PushTarget {
  private:
   struct Flow {
     std::uint64_t window = std::uint64_t{2} << 20U;
-    std::uint64_t sent = 0;       // bytes that no reply has confirmed
-    std::uint64_t requested = 0;  // those of them sent before the request
-    std::string reply;            // subject of the outstanding request, or empty
+    std::uint64_t sent = 0;                 // bytes that no reply has confirmed
+    std::uint64_t requested = 0;            // those of them sent before the request
+    std::string reply;                      // subject of the outstanding request, or empty
+    Instant request_at = Instant::never();  // for acknowledgements, if no heartbeat comes first
   };
 
   bool acks_by_flow_control() const {

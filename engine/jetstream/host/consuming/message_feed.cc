@@ -49,6 +49,11 @@ void MessageFeed::begin_round() {
   if (unread.take_has_skipped()) [[unlikely]] {
     skipped_for_ = home_.state().last_sequence();
   }
+  if (const std::uint64_t deleted = unread.take_first_deleted();
+      deleted != UINT64_MAX && !home_.stream().config().is_async) [[unlikely]] {
+    deletions_.add(deleted, home_.state().deletion_index());
+  }
+  deletions_.on_commit(home_.log().durable());
   if (!consumer_.config().settings.order_by.empty() && order_ == nullptr) {
     order_ = std::make_unique<OrderedDelivery>(context_, home_, consumer_);
     read_ahead_.clear();
@@ -219,7 +224,8 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
       return false;
     }
     // A redriven copy can have a sequence that is not committed yet.
-    if (now() < pacer_.holds_until() || next.sequence > home_.committed()) {
+    if (now() < pacer_.holds_until() || next.sequence > home_.committed() ||
+        deletions_.blocks(next.sequence)) {
       is_delayed_ = true;
       return false;
     }

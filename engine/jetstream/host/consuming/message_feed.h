@@ -9,6 +9,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/consumer/pacer.h"
+#include "engine/jetstream/host/consuming/deletion_barrier.h"
 #include "engine/jetstream/host/consuming/first_values.h"
 #include "engine/jetstream/host/consuming/ordered_delivery.h"
 #include "engine/jetstream/readers/pull_queue.h"
@@ -89,6 +90,7 @@ class MessageFeed {
   std::unique_ptr<OrderedDelivery> order_;
   ReadAhead read_ahead_;
   Pacer pacer_;
+  DeletionBarrier deletions_;
   FirstValues first_values_{context_, home_, consumer_};
   std::string ack_text_;                  // reused
   std::size_t ack_prefix_size_ = 0;       // the part of ack_text_ that names the consumer

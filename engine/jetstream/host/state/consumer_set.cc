@@ -192,6 +192,10 @@ ConsumerSet::RemovalEffect ConsumerSet::on_removed(const Stream::Removed& remove
     if (is_uncommitted && consumer->config().settings.order_by.empty()) {
       is_still_wanted = consumer->unread().keep_displaced(removed) || is_still_wanted;
     }
+    if ((is_erased || cause == Removal::deleted) && !is_replaying_ &&
+        consumer->config().feeds_stream()) {
+      consumer->unread().note_deletion(removed);
+    }
     consumer->on_removed(removed);
     if (is_replaying_) {
       consumer->pending().given_up().clear();

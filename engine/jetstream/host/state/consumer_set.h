@@ -26,7 +26,7 @@ class ConsumerSet {
     std::uint64_t first = 0;
     std::uint64_t end = 0;
   };
-  enum class Removal : std::uint8_t { other, erased, displaced };
+  enum class Removal : std::uint8_t { other, deleted, erased, displaced };
   struct RemovalEffect {
     std::uint64_t work = 0;
     bool is_still_wanted = false;  // see UnreadMessages::displaced()

@@ -359,13 +359,14 @@ void ReplicaState::propagate_removals(bool needs_commit) {
     removal_index_ = last_message_removal_index_ = std::max(removal_index_, index);
     release(first, stream_.last_sequence());
   }
-  const ConsumerSet::Removal cause =
-      is_storing_ ? ConsumerSet::Removal::displaced : ConsumerSet::Removal::other;
+  if (cause_ == ConsumerSet::Removal::deleted) {
+    deletion_index_ = log_.last();
+  }
   for (const Stream::Removed& removed : stream_.removed()) {
     const StreamSubject& subject = stream_.messages().subjects().at(removed.subject);
     const bool is_erased = !released_.erased.empty() && released_.erased.back() == removed.sequence;
     const ConsumerSet::RemovalEffect effect = consumers_.on_removed(
-        removed, subject.name(), is_erased ? ConsumerSet::Removal::erased : cause, read_pins_);
+        removed, subject.name(), is_erased ? ConsumerSet::Removal::erased : cause_, read_pins_);
     stream_.messages().searches().charge(effect.work);
     if (effect.is_still_wanted) {
       keep_displaced(removed.sequence);

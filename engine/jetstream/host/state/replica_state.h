@@ -55,7 +55,12 @@ class ReplicaState {
     constexpr bool only_removes =
         std::is_same_v<Entry, DeliveryStep> || std::is_same_v<Entry, AckStep>;
     if constexpr (!only_removes && !std::is_same_v<Entry, EventStep>) {
-      is_storing_ = std::is_same_v<Entry, MessageEntry>;
+      constexpr bool deletes = std::is_same_v<Entry, DeletedEntry> ||
+                               std::is_same_v<Entry, PurgedEntry> ||
+                               std::is_same_v<Entry, TrimmedEntry>;
+      cause_ = std::is_same_v<Entry, MessageEntry> ? ConsumerSet::Removal::displaced
+               : deletes                           ? ConsumerSet::Removal::deleted
+                                                   : ConsumerSet::Removal::other;
     }
     if (!only_removes || !stream_.removed().empty()) {
       // If a crash loses an expiry, the messages expire again.
@@ -118,6 +123,8 @@ class ReplicaState {
   // removed message that was the last of its subject. They may lie one past the log's end.
   std::uint64_t removal_index() const { return removal_index_; }
   std::uint64_t last_message_removal_index() const { return last_message_removal_index_; }
+  // No deletion or purge that has removed a message has a later index.
+  std::uint64_t deletion_index() const { return deletion_index_; }
   // About how many index pages have lost messages to trims and large expiries so far.
   std::uint64_t trimmed_pages() const { return trimmed_pages_; }
   bool is_deleted() const { return is_deleted_; }
@@ -188,7 +195,7 @@ class ReplicaState {
   bool is_deleted_ = false;
   bool has_unindexed_messages_ = false;
   bool is_loading_tables_ = false;
-  bool is_storing_ = false;  // the latest entry is a message
+  ConsumerSet::Removal cause_ = ConsumerSet::Removal::other;  // of the latest entry
   Stream stream_;
   IndexCheckpoint index_{stream_.saved_messages()};
   ConsumerSet consumers_;
@@ -204,6 +211,7 @@ class ReplicaState {
   std::shared_ptr<ReadPins> read_pins_;  // destroyed before the pins of the members above
   std::uint64_t trimmed_pages_ = 0;
   std::uint64_t last_trimmed_page_ = 0;
+  std::uint64_t deletion_index_ = 0;
   std::uint64_t removal_index_ = 0;
   std::uint64_t last_message_removal_index_ = 0;
   std::unique_ptr<mqtt_state::SessionTable> mqtt_sessions_;
