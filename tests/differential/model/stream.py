@@ -163,7 +163,6 @@ class Stream:
             for subject, last in {each.subject: each for each in expired.values()}.items():
                 marker = Stored(subject, dict(MARKER), b"", now)
                 if not (self.on_subject(subject) or last.headers.get("KV-Operation") == "PURGE" or
-                        0 < self.config["max_msg_size"] < len(header_block(MARKER)) or
                         self.is_full_for(marker)):
                     self.store(marker)
 
