@@ -14,7 +14,7 @@ namespace rubus {
 namespace {
 
 // Includes one pending message.
-constexpr std::uint64_t consumer_fixed_bytes = 3072;
+constexpr std::uint64_t consumer_fixed_bytes = 3328;
 
 void add_pin_header(BlockPool& pool, MessageFeed::Ready& ready, std::string_view id) {
   MessageView& message = ready.message;
