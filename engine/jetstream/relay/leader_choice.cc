@@ -56,6 +56,13 @@ bool reaches_quorum(const CatalogueKeeper& catalogue, GroupId group) {
   return has_majority(stream->members) || (move != nullptr && has_majority(move->members));
 }
 
+bool denies_stream(const CatalogueKeeper& catalogue, const Account& account,
+                   std::string_view name) {
+  return !name.empty() && catalogue.leads() &&
+         catalogue.latest().find(account.name(), name) == GroupId() &&
+         catalogue.certain().find(account.name(), name) == GroupId();
+}
+
 bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
                   const MatchResult& wanted) {
   return std::ranges::any_of(wanted.peers, [&](const Subscription* each) {
@@ -121,14 +128,15 @@ LeaderChoice choose_without_notices(const CatalogueKeeper& catalogue, const Stre
   if (!is_api_request(publish, wanted)) {
     return {};
   }
-  const StreamHost* const host = streams.find_account(account.name())
-                                     ->find(stream_of_operation(api_operation_of(publish.subject)));
+  const std::string_view name = stream_of_operation(api_operation_of(publish.subject));
+  const StreamHost* const host = streams.find_account(account.name())->find(name);
   const bool is_led_elsewhere = host == nullptr ? catalogue.leader() != MemberId()
                                                 : host->log().has_leader() && !host->leads();
   const bool has_route = std::ranges::any_of(wanted.peers, [](const Subscription* each) {
     return each->peer->kind() == ConnectionKind::route;
   });
-  return has_route && (is_led_elsewhere || is_recovering)
+  return has_route && (is_led_elsewhere || is_recovering) &&
+                 !denies_stream(catalogue, account, name)
              ? LeaderChoice()
              : LeaderChoice{LeaderChoice::Kind::local, LeaderScope::here};
 }

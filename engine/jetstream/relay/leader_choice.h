@@ -21,6 +21,10 @@ inline constexpr Duration connecting_max = seconds(1);
 // Whether this server is connected to a majority of the group.
 bool reaches_quorum(const CatalogueKeeper& catalogue, GroupId group);
 
+// True if this server is the meta leader and will answer "stream not found". A broadcast of that
+// request could arrive after the stream's creation, and be executed.
+bool denies_stream(const CatalogueKeeper& catalogue, const Account& account, std::string_view name);
+
 bool is_relayed(const Account& account, const MessageSource& source, const PublishCommand& publish);
 // Other requests report a missing leader with a status.
 bool is_answered_in_json(std::string_view subject);

@@ -84,7 +84,8 @@ LeaderRelay::Target* LeaderRelay::target_of_request(const Account& account,
   // This server's metadata may be behind. An earlier release passes no request on, so there every
   // server hears it, and the meta leader answers only if there is no such stream.
   const bool is_broadcast = !is_known && meta->state == State::open &&
-                            catalogue_.certain().feature_level() < feature::second_hop;
+                            catalogue_.certain().feature_level() < feature::second_hop &&
+                            !denies_stream(catalogue_, account, name);
   return is_broadcast ? nullptr : meta;
 }
 
