@@ -42,7 +42,8 @@ void SessionClient::on_send_pubrel(std::uint16_t packet_id) {
   static_cast<Session*>(this)->on_send_pubrel(packet_id);
 }
 
-void SessionClient::on_link_progress() { static_cast<Session*>(this)->wake(); }
+void SessionClient::on_link_progress() { static_cast<Session*>(this)->on_link_progress(); }
+void SessionClient::read_remaining_input() { static_cast<Session*>(this)->read_remaining_input(); }
 void SessionClient::on_link_drained() { static_cast<Session*>(this)->on_link_drained(); }
 
 bool SessionClient::wants_deliveries() const {

@@ -33,7 +33,7 @@ MaybeError Handshake::read(const Packet& packet, StepContext& step) {
   }
   const MqttOptions& options = step.options->mqtt;
   // Node-RED discards a message that has several. See ADR 176.
-  connack_.offers_subscription_identifiers = !connect_.client_id.starts_with("nodered");
+  connect_.limits.takes_several_identifiers = !connect_.client_id.starts_with("nodered");
   connack_.topic_alias_maximum =
       static_cast<std::uint16_t>(std::clamp<std::int64_t>(options.max_topic_alias, 0, 0xFFFF));
   connect_.limits.topic_alias_maximum =

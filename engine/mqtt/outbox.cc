@@ -14,7 +14,6 @@ constexpr std::uint64_t in_flight_entry_bytes = 8;
 // MQTT.js reports a SUBACK only after the other packets of the same read.
 constexpr Duration suback_lead = milliseconds(10);
 constexpr Duration suback_wait_max = milliseconds(500);
-constexpr std::uint64_t suback_wait_bytes_max = 65'536;
 
 Slice slice_of(const Slice& source, std::string_view part) {
   return source.part(static_cast<std::size_t>(&part.front() - source.data()), part.size());
@@ -25,8 +24,8 @@ Slice slice_of(const Slice& source, std::string_view part) {
 bool Outbox::send(const StateDelivery& delivery, const Slice* source) {
   // A message of a persistent queue cannot wait here, and must not overtake.
   if (is_holding() && (delivery.packet_id != 0 || delivery.message.expiry == 0U ||
-                       queued_bytes_ + delivery.message.payload.size() >
-                           std::min(suback_wait_bytes_max, queued_bytes_max() / 4))) [[unlikely]] {
+                       queued_bytes_ + delivery.message.payload.size() > held_bytes_max()))
+      [[unlikely]] {
     release();
   }
   Workspace& workspace = *step_.mqtt_workspace;
@@ -65,6 +64,9 @@ void Outbox::encode_properties(const StateDelivery& delivery) {
       subject_to_topic(delivery.message.reply, workspace.response_topic)) {
     append_text_property(workspace.properties, PropertyId::response_topic,
                          workspace.response_topic);
+  }
+  if (delivery.identifiers.size() > 1 && !client_.takes_several_identifiers) {
+    return;
   }
   for (const std::uint32_t identifier : delivery.identifiers) {
     append_number_property(workspace.properties, PropertyId::subscription_identifier, identifier,
@@ -264,6 +266,11 @@ void Outbox::clear() {
 std::uint64_t Outbox::queued_bytes_max() const {
   return step_.memory.cap(shares::backlog,
                           static_cast<std::uint64_t>(step_.options->limits.max_pending));
+}
+
+std::uint64_t Outbox::held_bytes_max() const {
+  return std::min<std::uint64_t>(step_.memory.is_loaded() ? 4096 : 1'048'576,
+                                 queued_bytes_max() / 4);
 }
 
 bool Outbox::is_behind() const { return queued_bytes_ > queued_bytes_max() / 4; }

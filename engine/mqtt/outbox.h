@@ -41,6 +41,7 @@ class Outbox {
   void release();
 
   std::uint64_t queued_bytes() const { return queued_bytes_; }
+  bool awaits_window() const { return !queue_.empty() && queue_.front().awaited <= released_; }
   // Publishers should slow down.
   bool is_behind() const;
   // The connection must close.
@@ -83,6 +84,7 @@ class Outbox {
   bool is_holding() const { return awaited_ > released_; }
   bool has_window(std::uint8_t qos) const;
   std::uint64_t queued_bytes_max() const;
+  std::uint64_t held_bytes_max() const;
   void enqueue(const Message& message);
   void drain();
   bool write(Message& message);

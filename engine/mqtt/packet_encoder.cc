@@ -131,9 +131,6 @@ std::string encode_connack(const ClientLimits& client, const Connack& connack) {
       append_number_property(properties, PropertyId::maximum_packet_size,
                              connack.maximum_packet_size, 4);
     }
-    if (!connack.offers_subscription_identifiers) {
-      append_number_property(properties, PropertyId::subscription_identifiers_available, 0, 1);
-    }
     append_with_length(body, properties);
   }
   return packet_of(PacketType::connack, body);

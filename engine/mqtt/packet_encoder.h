@@ -24,7 +24,6 @@ struct Connack {
   std::optional<std::uint16_t> keep_alive;
   std::uint16_t topic_alias_maximum = 0;
   std::uint32_t maximum_packet_size = packet_bytes_max;
-  bool offers_subscription_identifiers = true;
 };
 
 std::string encode_connack(const ClientLimits& client, const Connack& connack);

@@ -94,6 +94,7 @@ using MaybeError = std::optional<Error>;
 struct ClientLimits {
   Version version = Version::v3_1_1;
   bool wants_problem_information = true;
+  bool takes_several_identifiers = true;  // of subscriptions, in one message
   std::uint16_t receive_maximum = 0xFFFF;
   std::uint16_t topic_alias_maximum = 0;
   std::uint32_t maximum_packet_size = packet_bytes_max;

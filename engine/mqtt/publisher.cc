@@ -62,6 +62,7 @@ MaybeError Publisher::on_publish(const Publish& publish) {
     if (message.retain) {
       mark_publisher(message);
     }
+    pending_subjects_.add(message.subject);
     session_.link().publish(message, publish.packet_id);
     session_.check_link();
   }

@@ -9,6 +9,7 @@
 #include "engine/base/slim_deque.h"
 #include "engine/base/sorted.h"
 #include "engine/mqtt/packet_decoder.h"
+#include "engine/mqtt/pending_subjects.h"
 #include "engine/mqtt_state/session_link.h"
 #include "engine/session/session_context.h"
 
@@ -33,6 +34,7 @@ class Publisher {
   // Whether the client has recently named this subject as its response topic.
   bool awaits(std::string_view subject) const;
   void on_stored(std::uint16_t packet_id, std::uint8_t qos, const Error& result);
+  PendingSubjects& pending_subjects() { return pending_subjects_; }
   bool is_congested() const { return deferred_.size() >= deferred_max; }
 
   // The Maximum Packet Size that leaves space for the headers within max_payload.
@@ -72,6 +74,7 @@ class Publisher {
   SortedMap<std::uint32_t, std::string> aliases_;  // to subjects
   std::uint64_t submitted_ = 0;                    // above QoS 0
   std::uint64_t stored_ = 0;
+  PendingSubjects pending_subjects_{context_.step.memory};
   SlimDeque<DeferredAnswer> deferred_;
   SlimDeque<std::uint64_t> response_topics_;  // hashes of their subjects, oldest first
 };

@@ -385,7 +385,7 @@ void Session::on_link_drained() {
 
 bool Session::wants_deliveries() const {
   const std::size_t backlog_max = context_.step.memory.is_loaded() ? 4096 : 262'144;
-  return !has_queued_messages() && outbound().size() < backlog_max;
+  return !outbox_.awaits_window() && outbound().size() < backlog_max;
 }
 
 bool Session::finish_delivery() {
@@ -513,9 +513,7 @@ void Session::on_keep_alive_timer() {
 }
 
 void Session::on_gone(CloseCause cause) {
-  if (phase_ == Phase::ready && has_unread_input()) {
-    run(true);
-  }
+  read_remaining_input();
   close(close_reason_of(cause), false);
   wire_.clear();
 }

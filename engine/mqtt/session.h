@@ -118,19 +118,29 @@ class Session final : public ClientConnection, private SessionClient {
   bool on_delivery(const StateDelivery& delivery);
   void on_send_pubrel(std::uint16_t packet_id);
   void on_link_drained();
+  void on_link_progress() {
+    publisher_.pending_subjects().clear();
+    wake();
+  }
+  void read_remaining_input() {
+    if (phase_ == Phase::ready && has_unread_input()) {
+      run(true);
+    }
+  }
   bool wants_deliveries() const;
   std::vector<StateSubscription> retained_subscriptions() const { return filters_.for_retained(); }
 
   bool is_waiting() const {
     return phase_ == Phase::authenticating || phase_ == Phase::opening || is_throttled_ ||
            is_link_congested_ || publisher_.is_congested() || requests_.is_congested() ||
-           (is_packet_deferred_ && must_defer_packet());
+           (is_packet_deferred_ && has_pending_publishes());
   }
-  // A change of subscriptions must not overtake the client's earlier messages.
-  bool must_defer_packet() const {
+  bool has_pending_publishes() const { return link_ != nullptr && link_->has_pending_publishes(); }
+  bool must_defer_packet() {
     const PacketType type = framer_.packet().type();
-    return (type == PacketType::subscribe || type == PacketType::unsubscribe) && link_ != nullptr &&
-           link_->has_pending_publishes();
+    return (type == PacketType::subscribe || type == PacketType::unsubscribe) &&
+           has_pending_publishes() &&
+           publisher_.pending_subjects().may_match(framer_.packet(), client_.version);
   }
   bool has_unread_input() const {
     return is_packet_deferred_ || framer_.has_input() || intake_.is_holding();

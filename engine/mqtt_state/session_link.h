@@ -108,6 +108,8 @@ class SessionClient {
   void on_link_drained();
   // SessionLink::has_pending_publishes() is false.
   void on_link_progress();
+  // Before a takeover: the packets that back-pressure has delayed may end with a DISCONNECT.
+  void read_remaining_input();
   // False while the client has a backlog. Retained and queued messages then wait.
   bool wants_deliveries() const;
   // The subscriptions that are not shared and take retained messages.

@@ -1,6 +1,7 @@
 // What tests/mqtt cannot arrange from outside: exact timing, pending jobs and a small budget.
 #include <gtest/gtest.h>
 
+#include "engine/mqtt/pending_subjects.h"
 #include "tests/engine/has.h"
 #include "tests/engine/mqtt/packets.h"
 #include "tests/engine/shard_harness.h"
@@ -113,6 +114,52 @@ TEST(MqttSession, subscription_changes_do_not_overtake_earlier_messages) {
   EXPECT_EQ(broker.ask(client, publish("t", "1", 1) + subscribe("t")), puback(1) + suback(0));
   EXPECT_EQ(broker.ask(client, publish("t", "2", 2) + unsubscribe),
             publish("t", "2") + puback(2) + unsuback);
+}
+
+TEST(MqttSession, a_subscription_waits_only_for_messages_that_it_may_match) {
+  const BlockPool pool;
+  MemoryBudget budget(pool);
+  mqtt::PendingSubjects pending(budget);
+  const auto waits = [&pending](const char* filter) {
+    const std::string bytes = subscribe(filter);
+    return pending.may_match({0x82, std::string_view(bytes).substr(2)}, mqtt::Version::v5);
+  };
+  pending.add("lamp.config");
+  pending.add("door");
+  for (const char* const filter : {"lamp/config", "+/config", "door/#", "$share/g/door", "#"}) {
+    EXPECT_TRUE(waits(filter)) << filter;
+  }
+  EXPECT_FALSE(waits("lamp/set"));
+  pending.add(std::string(9000, 'x'));
+  EXPECT_TRUE(waits("lamp/set"));
+  pending.clear();
+  pending.add("door");
+  EXPECT_FALSE(waits("lamp/#"));
+}
+
+TEST(MqttSession, a_large_response_follows_its_suback) {
+  Broker broker;
+  const std::string response = publish("t", std::string(100'000, 'x'));
+  EXPECT_TRUE(broker.ask(broker.join("a"), subscribe("t") + response) == suback(0) + response);
+}
+
+TEST(MqttSession, retained_messages_flow_while_a_client_keeps_subscribing) {
+  Broker broker;
+  const int client = broker.join("a");
+  constexpr std::size_t count = 1000;
+  const std::string payload(1000, 'r');
+  for (std::size_t at = 0; at < count; ++at) {
+    broker.send_only(client, packet(0x31, text("r/" + std::to_string(at)) + '\0' + payload));
+  }
+  broker.advance(seconds(1));
+  broker.send_only(client, subscribe("r/#"));
+  std::size_t received = 0;
+  for (int round = 0; round < 100; ++round) {
+    broker.send_only(client, subscribe("t") + publish("t", "echo"));
+    broker.advance(milliseconds(4));
+    received += broker.take(client).size();
+  }
+  EXPECT_GT(received, count * payload.size());
 }
 
 TEST(MqttSession, a_mosquitto_bridge_gets_retain_flags_but_not_its_own_messages) {

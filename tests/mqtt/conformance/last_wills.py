@@ -24,6 +24,20 @@ def disconnect_discards_the_will(t, connect):
     watcher.quiet(0.5)
 
 
+@case()
+def quick_reconnect_keeps_the_last_packets(t):
+    watcher = t.connect().subscribe(t / "#")
+    device = t.connect(will=Will(t / "w"), client_id=t.prefix)
+    names = [str(number) for number in range(40)]
+    device.send(*(t.encode.publish(t / name, name, retain=True)
+                  + t.encode.subscribe([(t / name, 0)]) for name in names), t.encode.disconnect())
+    first = 1 if t.is_rubus else len(names)  # Mosquitto reads one packet at a time
+    for name in names[:first]:
+        watcher.message(payload=name.encode())
+    t.connect(client_id=t.prefix, present=None)
+    watcher.receives(*names[first:])
+
+
 @case("3.1.2-10 3.1.2-12", "3.1.2-10")
 def will_is_published_once(t):
     watcher = t.connect().subscribe(t / "w")

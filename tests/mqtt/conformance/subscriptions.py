@@ -89,10 +89,13 @@ def overlapping_filters_deliver_one_copy(t, connect):
 
 
 @case5()
-def node_red_is_offered_no_identifiers(t):
-    for name, expected in (("nodered", int(not t.is_rubus)), ("other", 1)):
-        connack = t.connect(client_id=name + t.prefix).connack
-        equal(connack.properties.get("identifiers_available", 1), expected)
+def node_red_gets_at_most_one_identifier(t):
+    client = t.connect(client_id="nodered" + t.prefix).subscribe(t / "+", identifiers=1)
+    equal(client.connack.properties.get("identifiers_available", 1), 1)
+    client.subscribe(t / "a", identifiers=2)
+    t.connect().publish_all([(t / "b", "one filter"), (t / "a", "two filters")])
+    equal(client.message().properties.get("identifiers"), [1])
+    equal(len(client.message().properties.get("identifiers", [])), 0 if t.is_rubus else 1)
 
 
 @each_session()

@@ -54,11 +54,6 @@ void Link::discharge(std::uint64_t bytes) {
   }
 }
 
-bool Link::is_congested() {
-  owes_drained_ = owes_drained_ || backlog() > commands_.limit(is_local());
-  return owes_drained_;
-}
-
 void Link::wake_at(Instant at) {
   if (at < wake_at_) {
     context_.timers.erase(std::pair(wake_at_, number_));
@@ -120,6 +115,9 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
 void Link::on_notice(const Notice& notice) {
   if (std::holds_alternative<Evicted>(notice)) {
     replies_.abandon_streams_at(context_.step.now + takeover_grace);
+    if (client_ != nullptr) {
+      client_->read_remaining_input();
+    }
     will_.awaits_return() ? replace(mqtt::SessionEnd::discard_will)
                           : lose(StateResult::taken_over, replaced_reason);
     send_replies();

@@ -21,7 +21,10 @@ class Link final : public mqtt::SessionLink {
 
   void publish(const StateMessage& message, std::uint16_t packet_id);
   void release(std::uint16_t packet_id);
-  bool is_congested();
+  bool is_congested() {
+    owes_drained_ = owes_drained_ || backlog() > commands_.limit(is_local());
+    return owes_drained_;
+  }
   void subscribe(const StateSubscription& subscription, bool sends_retained) {
     subscriptions_.subscribe(subscription, sends_retained, is_local());
   }
