@@ -39,14 +39,6 @@ bool UnreadMessages::keep_displaced(const Stream::Removed& removed) {
   return is_kept;
 }
 
-void UnreadMessages::note_deletion(const Stream::Removed& removed) {
-  if (removed.sequence < first_deleted_ &&
-      (removed.sequence >= next_ ? filter_.matches(removed.subject)
-                                 : first_round_.contains(removed.sequence))) {
-    first_deleted_ = removed.sequence;
-  }
-}
-
 void UnreadMessages::advance_past_removed(std::uint64_t sequence) {
   forget_replaced(sequence);
   forget_displaced(sequence);

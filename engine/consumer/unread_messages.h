@@ -56,8 +56,8 @@ class UnreadMessages {
   bool take_has_skipped() { return std::exchange(has_skipped_, false); }
   void forget_replaced(std::uint64_t up_to) { replaced_.remove(0, up_to); }
 
-  // Unread messages that newer ones have removed, perhaps before their own commit. Only the leader
-  // lists them, and they are not in size(). See ADR 173.
+  // Unread messages whose removal may not be committed yet. Only the leader lists them,
+  // and they are not in size(). See ADR 173.
   const SequenceSet& displaced() const { return displaced_; }
   std::uint64_t committed_displaced() const {
     return displaced_.empty() ? 0 : displaced_.count_in(0, committed_);
@@ -67,11 +67,6 @@ class UnreadMessages {
   void forget_displaced(std::uint64_t up_to) { displaced_.remove(0, up_to); }
   // For the delivery of one of replaced() or displaced().
   void advance_past_removed(std::uint64_t sequence);
-
-  // Call before on_removed(), for a deletion or purge on the leader.
-  void note_deletion(const Stream::Removed& removed);
-  // The lowest unread one of those since the last call, or the largest number.
-  std::uint64_t take_first_deleted() { return std::exchange(first_deleted_, UINT64_MAX); }
 
   // The part of size() that was not committed at the last on_commit(). Only the leader counts it,
   // and only for messages that it has stored since the position or the filter was set.
@@ -132,7 +127,6 @@ class UnreadMessages {
   SequenceSet displaced_;
   SequenceSet uncommitted_;
   std::uint64_t committed_ = 0;
-  std::uint64_t first_deleted_ = UINT64_MAX;
   bool is_keeping_ = false;
   bool has_skipped_ = false;
 };

@@ -36,21 +36,27 @@ void FutureMessages::observe(const Stream& stream, WallTime wall, Instant now, D
 }
 
 std::vector<std::uint64_t> FutureMessages::take_expired(Stream& stream, WallTime wall, Instant now,
-                                                        std::size_t count_max, Duration age_lead) {
+                                                        std::size_t count_max, Duration age_lead,
+                                                        std::uint64_t last) {
   const Duration max_age = stream.config().max_age;
   std::uint64_t aged_end = 0;
   for (const Sighting& each : sightings_) {
     aged_end = max_age > Duration() && each.at + max_age <= now ? each.end : aged_end;
   }
   std::vector<std::uint64_t> sequences = stream.expired(wall, count_max, aged_end, age_lead);
-  while (sequences.size() < count_max && stream.messages().pages().wanted().empty() &&
-         !sightings_.empty() && sightings_.front().end <= aged_end) {
+  const bool takes_all =
+      sequences.size() < count_max && (sequences.empty() || sequences.back() <= last);
+  while (takes_all && stream.messages().pages().wanted().empty() && !sightings_.empty() &&
+         sightings_.front().end <= aged_end) {
     sightings_.pop_front();
   }
   while (sequences.size() < count_max && !ttl_due_.empty() && ttl_due_.begin()->first <= now &&
          stream.messages().load(ttl_due_.begin()->second)) {
     if (stream.messages().has(ttl_due_.begin()->second)) {
       sequences.push_back(ttl_due_.begin()->second);
+      if (sequences.back() > last) {
+        break;
+      }
     }
     ttl_due_.erase(ttl_due_.begin());
   }

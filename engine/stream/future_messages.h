@@ -23,9 +23,11 @@ class FutureMessages {
   // Starts the wait for messages whose timestamps have become doubtful since the last call.
   // `wall` is `lag` behind a clock that has been right for `right_for`.
   void observe(const Stream& stream, WallTime wall, Instant now, Duration lag, Duration right_for);
-  // Messages that have expired by either clock, ascending. The caller must remove them.
+  // Messages that have expired by either clock, ascending. The caller must remove those up to
+  // `last`; the others stay due.
   std::vector<std::uint64_t> take_expired(Stream& stream, WallTime wall, Instant now,
-                                          std::size_t count_max, Duration age_lead);
+                                          std::size_t count_max, Duration age_lead,
+                                          std::uint64_t last);
   // When the next wait ends; Instant::never() if there is none.
   Instant next_due(const Stream& stream) const;
 

@@ -1,4 +1,4 @@
-// Synchronous publishers on slow disks: how many flushes they cause, and how long they wait.
+// Slow disks: the flushes and waits of synchronous publishers, and removals that outrun commits.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -94,6 +94,59 @@ void stalled_disk(TaskWorld& world) {
   }
 }
 
+void lifetime_ends_before_commit(TaskWorld& world) {
+  const bool has_markers = one_in(world, 2);
+  world.create_stream("S", std::string(R"(,"max_age":1000000000)") +
+                               (has_markers ? R"(,"subject_delete_marker_ttl":1000000000)" : ""));
+  world.subscribe("watch");
+  world.api("CONSUMER.CREATE.S.W",
+            R"({"stream_name":"S","config":{"deliver_subject":"watch","ack_policy":"none"}})");
+  constexpr std::uint64_t readings = 60;
+  for (std::uint64_t key = 0; key < readings; ++key) {
+    world.send({"S." + number_text(key), "", "", "reading"});
+    world.wait(milliseconds(50));
+    if (key == 20) {
+      world.wait(milliseconds(100));
+      world.nodes()[0].slow_disks(seconds(3), world.now() + seconds(1));
+    }
+  }
+  world.wait(seconds(10));
+  const std::uint64_t received = world.take_received().size();
+  require(received == readings * (has_markers ? 2 : 1),
+          "a waiting consumer gets only " + number_text(received) + " readings and markers");
+  require(number_in(world.api("STREAM.INFO.S"), "messages") == 0, "messages do not expire");
+}
+
+// Each purge removes the oldest message before the previous purge has committed.
+void copy_behind_steady_purges(TaskWorld& world) {
+  world.create_stream("S");
+  for (int count = 0; count < 600; ++count) {
+    world.send({"S.x", "", "", "reading"});
+    world.send({"$JS.API.STREAM.PURGE.S", "purged", "", R"({"keep":50})"});
+    if (count == 100) {
+      world.send(
+          {"$JS.API.STREAM.CREATE.C", "created", "", R"({"name":"C","sources":[{"name":"S"}]})"});
+    }
+    world.wait(milliseconds(4));
+  }
+  world.wait(seconds(1));
+  const std::uint64_t copied = number_in(world.api("STREAM.INFO.C"), "messages");
+  require(copied >= 300, "a source copies " + number_text(copied) + " of 550 messages");
+}
+
+void pull_after_async_writes(TaskWorld& world) {
+  world.create_stream("S", R"(,"persist_mode":"async","max_msgs_per_subject":1)");
+  world.send({"S.x", "", "", "replaced"});
+  world.api("CONSUMER.CREATE.S.W", R"({"stream_name":"S","config":{"ack_policy":"none"}})");
+  world.subscribe("watch");
+  world.send({"S.x", "", "", "latest"});
+  world.send({"$JS.API.CONSUMER.MSG.NEXT.S.W", "watch", "", R"({"batch":1,"no_wait":true})"});
+  world.wait(seconds(1));
+  const std::vector<Frame> received = world.take_received();
+  require(received.size() == 1 && received[0].payload() == "latest",
+          "a pull does not see an acknowledged write");
+}
+
 }  // namespace
 
 std::vector<Task> flush_tasks() {
@@ -101,6 +154,9 @@ std::vector<Task> flush_tasks() {
       {.name = "flushes/four_clients", .play = four_clients, .nodes = {3}},
       {.name = "flushes/lone_publisher", .play = lone_publisher, .nodes = {3}},
       {.name = "flushes/stalled_disk", .play = stalled_disk, .nodes = {3}},
+      {.name = "flushes/short_lifetime", .play = lifetime_ends_before_commit, .nodes = {1}},
+      {.name = "flushes/steady_purges", .play = copy_behind_steady_purges, .nodes = {1, 3}},
+      {.name = "flushes/async_pull", .play = pull_after_async_writes, .nodes = {1}},
   };
   for (Task& task : tasks) {
     task.store_mib = 1024;

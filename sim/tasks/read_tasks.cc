@@ -502,9 +502,10 @@ void sample_a_busy_subject(TaskWorld& world) {
 }
 
 // The same for a consumer, which may be a listing that ends when no message remains.
+template <bool is_async>
 void watch_a_busy_subject(TaskWorld& world) {
   const std::string limit = one_in(world, 2) ? "max_msgs" : "max_msgs_per_subject";
-  world.create_stream("S", ",\"" + limit + "\":1");
+  world.create_stream("S", ",\"" + limit + "\":1" + (is_async ? R"(,"persist_mode":"async")" : ""));
   world.subscribe("watch");
   const std::string acks = one_in(world, 2) ? "none" : "explicit";
   world.api("CONSUMER.CREATE.S.W", R"({"stream_name":"S","config":{"deliver_subject":"watch",)"
@@ -557,7 +558,8 @@ std::vector<Task> read_tasks() {
       {.name = "reads/busy_batches", .play = busy_batches, .nodes = {1}},
       {.name = "reads/lost_removal", .play = lost_removal, .nodes = {3}},
       {.name = "reads/sampled", .play = sample_a_busy_subject, .nodes = {1, 3}},
-      {.name = "reads/busy_subject", .play = watch_a_busy_subject, .nodes = {1, 3}},
+      {.name = "reads/busy_subject", .play = watch_a_busy_subject<false>, .nodes = {1, 3}},
+      {.name = "reads/busy_async", .play = watch_a_busy_subject<true>, .nodes = {1}},
       {.name = "reads/lost_replacement", .play = lost_replacement, .nodes = {3}},
       {.name = "reads/slow_reader", .play = slow_reader, .nodes = {1, 3}},
   };

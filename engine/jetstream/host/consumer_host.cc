@@ -59,6 +59,7 @@ void ConsumerHost::ask(std::string_view body, std::string_view reply) {
   if (home_.serves() && !home_.replies().may_be_deposed()) {
     consumer_->pending().collect_due(now());
   }
+  feed_.on_pull(pulls_.empty());
   pulls_.add(body, reply);
   note_activity();
   if (config().priority_policy != PriorityPolicy::prioritized) {

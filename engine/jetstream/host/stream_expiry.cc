@@ -34,6 +34,19 @@ void StreamExpiry::log_lag() {
   }
 }
 
+void StreamExpiry::end_grace() {
+  recent_commits_ = RecentCommits(replica_.state().last_sequence());
+  retry_at_ = {};
+}
+
+// Consumers get a message only after its commit, however late that is. See ADR 177.
+std::uint64_t StreamExpiry::last_expirable() {
+  const Duration max_age = stream_.config().max_age;
+  const Duration grace = (max_age > Duration() ? std::min(max_age, seconds(1)) : seconds(1)) / 4;
+  const std::uint64_t last = recent_commits_.advance(replica_.committed(), step_.now, grace);
+  return replica_.state().consumers().empty() ? UINT64_MAX : last;
+}
+
 void StreamExpiry::expire() {
   if (is_frozen() || waits_for_commits()) {
     return;
@@ -47,8 +60,13 @@ void StreamExpiry::expire() {
                                              removals_per_slice_min, atomic_removal_max);
   const WallTime wall = clock_.read(stream_, step_.wall, step_.now);
   log_lag();
-  const ExpiredEntry entry{
-      future_messages_.take_expired(stream_, wall, step_.now, count_max, age_lead(wall))};
+  const std::uint64_t last = last_expirable();
+  ExpiredEntry entry{
+      future_messages_.take_expired(stream_, wall, step_.now, count_max, age_lead(wall), last)};
+  const std::size_t kept =
+      std::erase_if(entry.sequences, [last](std::uint64_t each) { return each > last; });
+  stream_.messages().pages().charge(kept * work_per_search);
+  retry_at_ = kept > 0 && entry.sequences.empty() ? step_.now + milliseconds(20) : Instant();
   if (entry.sequences.empty()) {
     return;
   }
@@ -79,7 +97,7 @@ Instant StreamExpiry::next_due() {
     // At most an hour from now, because the wall clock may be set.
     due = std::min(due, step_.now + std::min(*expiry - wall, seconds(3600)));
   }
-  return waits_for_commits() ? std::max(due, step_.now + milliseconds(20)) : due;
+  return std::max(due, waits_for_commits() ? step_.now + milliseconds(20) : retry_at_);
 }
 
 // The subjects that lose their last message, unless that is a marker itself.

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/jetstream/host/consuming/recent_commits.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_replica.h"
 #include "engine/stream/expiry_clock.h"
@@ -21,6 +22,9 @@ class StreamExpiry {
       : context_(context), stream_(stream), replica_(replica), admission_(admission) {}
 
   void on_leading();
+  void on_commit() { last_expirable(); }
+  // Lets all present messages expire, however recent their commit is.
+  void end_grace();
   // Removes a bounded number of messages. If more have expired, next_due() is in the past.
   void expire();
   Instant next_due();
@@ -33,6 +37,7 @@ class StreamExpiry {
 
  private:
   void log_lag();
+  std::uint64_t last_expirable();
   // A lag can outlast max_age for the sake of a long TTL.
   Duration age_lead(WallTime lagging) const {
     return clock_.right_for(step_.now) >= stream_.config().max_age ? step_.wall - lagging
@@ -57,6 +62,8 @@ class StreamExpiry {
   const PublishAdmission& admission_;
   ExpiryClock clock_;
   FutureMessages future_messages_;
+  RecentCommits recent_commits_;
+  Instant retry_at_;  // while the due messages are in their grace period
 };
 
 }  // namespace rubus

@@ -70,6 +70,7 @@ void StreamHost::lead() {
 
 // The MQTT coordinator cannot wait, and checks the expiry of each message that it delivers.
 void StreamHost::note_overdue_messages() {
+  expiry_->end_grace();
   const StreamConfig& config = stream().config();
   if (leads() && !config.is_restoring && config.name != mqtt_state::state_stream_name &&
       (state().is_busy() || expiry_->is_due_by(context_.step.wall))) {
@@ -256,6 +257,7 @@ void StreamHost::on_publish(const PublishCommand& publish) {
 void StreamHost::on_durable(std::uint64_t index) {
   replica_.log_.on_durable(index);
   replica_.commits_.on_commit(index);
+  expiry_->on_commit();
   writer().republisher().on_commit(context_, account(), committed());
   replica_.replies().on_commit();
   replica_.commits_.free_payloads(index);

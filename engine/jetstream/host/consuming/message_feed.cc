@@ -31,14 +31,19 @@ bool begins_burst(const MessageFilter& filter, std::uint64_t sequence) {
   return false;
 }
 
-// With persist_mode async, the removal has been acknowledged already.
-bool delivers_displaced(const JetStreamContext& context, const StreamReplica& home,
-                        const Consumer& consumer) {
+bool delivers_displaced(const JetStreamContext& context, const Consumer& consumer) {
   return consumer.config().settings.order_by.empty() && consumer.deferred().empty() &&
-         !home.stream().config().is_async && feature_level(context) >= feature::kept_first_values;
+         feature_level(context) >= feature::kept_first_values;
 }
 
 }  // namespace
+
+void MessageFeed::on_pull(bool is_only_pull) {
+  if (home_.stream().config().is_async) {
+    skipped_for_ = home_.state().last_sequence();
+    consumer_.unread().forget_displaced(is_only_pull ? skipped_for_ : 0);
+  }
+}
 
 void MessageFeed::begin_round() {
   is_delayed_ = false;
@@ -49,11 +54,6 @@ void MessageFeed::begin_round() {
   if (unread.take_has_skipped()) [[unlikely]] {
     skipped_for_ = home_.state().last_sequence();
   }
-  if (const std::uint64_t deleted = unread.take_first_deleted();
-      deleted != UINT64_MAX && !home_.stream().config().is_async) [[unlikely]] {
-    deletions_.add(deleted, home_.state().deletion_index());
-  }
-  deletions_.on_commit(home_.log().durable());
   if (!consumer_.config().settings.order_by.empty() && order_ == nullptr) {
     order_ = std::make_unique<OrderedDelivery>(context_, home_, consumer_);
     read_ahead_.clear();
@@ -130,7 +130,7 @@ bool MessageFeed::has_memory_for_delivery() const {
 // or a busy subject would never get through.
 std::uint64_t MessageFeed::prune_displaced() {
   UnreadMessages& unread = consumer_.unread();
-  const bool may_deliver = delivers_displaced(context_, home_, consumer_);
+  const bool may_deliver = delivers_displaced(context_, consumer_);
   unread.forget_displaced(may_deliver ? unread.next_sequence() - 1 : unread.displaced().last());
   const SequenceSet* const uncommitted = home_.state().displaced();
   while (!unread.displaced().empty() && !read_ahead_.is_reading()) {
@@ -151,14 +151,14 @@ std::uint64_t MessageFeed::prune_displaced() {
   // They never become pending, so max_ack_pending limits them here.
   const SequenceSet& displaced = consumer_.unread().displaced();
   const std::uint64_t capacity = consumer_.pending().room();
-  if (displaced.count() > capacity) {
+  if (displaced.count() > capacity && !consumer_.config().feeds_stream()) {
     for (auto count = displaced.count_in(0, home_.committed()); count > capacity; --count) {
       consumer_.unread().forget_displaced(displaced.next_present(0));
       skipped_for_ = home_.state().last_sequence();
     }
     next.sequence = prune_displaced();
   }
-  return next.sequence <= home_.committed() && !stored.is_looking &&
+  return capacity > 0 && next.sequence <= home_.committed() && !stored.is_looking &&
          (!stored.message.has_value() ||
           (stored.message->deliveries == 1 && next.sequence < stored.message->sequence));
 }
@@ -187,7 +187,8 @@ std::uint64_t MessageFeed::prune_displaced() {
     retry_after({});
   }
   // With persist_mode async, a message that is not committed yet was acknowledged already.
-  is_delayed_ = is_delayed_ || (home_.stream().config().is_async && consumer_.left() > 0);
+  is_delayed_ = is_delayed_ ||
+                (home_.stream().config().is_async && consumer_.left() > 0 && !sees_all_committed());
   if (order_ == nullptr || consumer_.left() == 0) {
     read_ahead_.clear();
   }
@@ -224,8 +225,7 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
       return false;
     }
     // A redriven copy can have a sequence that is not committed yet.
-    if (now() < pacer_.holds_until() || next.sequence > home_.committed() ||
-        deletions_.blocks(next.sequence)) {
+    if (now() < pacer_.holds_until() || next.sequence > home_.committed()) {
       is_delayed_ = true;
       return false;
     }
@@ -272,7 +272,7 @@ bool MessageFeed::sees_all_committed() const {
   constexpr std::uint64_t uncommitted_max = 1024;  // far below the limit of DisplacedMessages
   return home_.committed() >= skipped_for_ &&
          home_.state().last_sequence() - home_.committed() <= uncommitted_max &&
-         delivers_displaced(context_, home_, consumer_);
+         delivers_displaced(context_, consumer_);
 }
 
 // Clients end a listing at 0, which steady writes would prevent if uncommitted messages counted.

@@ -9,7 +9,6 @@
 
 #include "engine/base/text_number.h"
 #include "engine/consumer/pacer.h"
-#include "engine/jetstream/host/consuming/deletion_barrier.h"
 #include "engine/jetstream/host/consuming/first_values.h"
 #include "engine/jetstream/host/consuming/ordered_delivery.h"
 #include "engine/jetstream/readers/pull_queue.h"
@@ -34,6 +33,8 @@ class MessageFeed {
         consumer_(consumer),
         read_ahead_(context, std::move(on_read)) {}
 
+  // With persist_mode async, a pull sees every write that was acknowledged before it.
+  void on_pull(bool is_only_pull);
   // Around each series of deliveries.
   void begin_round();
   void end_round();
@@ -90,14 +91,13 @@ class MessageFeed {
   std::unique_ptr<OrderedDelivery> order_;
   ReadAhead read_ahead_;
   Pacer pacer_;
-  DeletionBarrier deletions_;
   FirstValues first_values_{context_, home_, consumer_};
   std::string ack_text_;                  // reused
   std::size_t ack_prefix_size_ = 0;       // the part of ack_text_ that names the consumer
   std::string_view ack_subject_;          // in ack_text_
   std::array<NumberRun, 4> ack_numbers_;  // those after the count of deliveries
   std::size_t charged_pending_ = 0;       // the most pending messages since the last census
-  std::uint64_t skipped_for_ = 0;         // no skipped value has a later successor
+  std::uint64_t skipped_for_ = 0;         // until it commits, uncommitted messages count
   Instant overdue_since_ = Instant::never();
   Instant congested_since_ = Instant::never();
   Instant sent_at_;  // of the last delivery

@@ -176,7 +176,7 @@ ConsumerSet::RemovalEffect ConsumerSet::on_removed(const Stream::Removed& remove
                                                    std::string_view subject, Removal cause,
                                                    const std::shared_ptr<ReadPins>& pins) {
   const bool is_erased = cause == Removal::erased;
-  const bool is_uncommitted = cause == Removal::displaced && !is_replaying_;
+  const bool is_uncommitted = cause != Removal::other && !is_replaying_;
   bool is_still_wanted = false;
   const auto& matching = by_filter_.find(subject);
   for (const std::uint32_t number : matching) {
@@ -189,12 +189,9 @@ ConsumerSet::RemovalEffect ConsumerSet::on_removed(const Stream::Removed& remove
       }
       pin->add(removed.sequence);
     }
-    if (is_uncommitted && consumer->config().settings.order_by.empty()) {
+    if (is_uncommitted && consumer->config().settings.order_by.empty() &&
+        (cause == Removal::displaced || consumer->config().feeds_stream())) {
       is_still_wanted = consumer->unread().keep_displaced(removed) || is_still_wanted;
-    }
-    if ((is_erased || cause == Removal::deleted) && !is_replaying_ &&
-        consumer->config().feeds_stream()) {
-      consumer->unread().note_deletion(removed);
     }
     consumer->on_removed(removed);
     if (is_replaying_) {

@@ -1,5 +1,5 @@
-// DisplacedMessages: the unread messages that a leader has removed for newer ones, until those
-// commit. They are still part of the committed stream, so consumers deliver them. See ADR 173.
+// DisplacedMessages: the unread messages that a leader has replaced or deleted, until that
+// commits. They are still part of the committed stream, so consumers deliver them. See ADR 173.
 #pragma once
 
 #include <cstdint>
@@ -18,14 +18,16 @@ class DisplacedMessages {
       : pin_(std::move(pins)), memory_(budget, MemoryUse::queues) {}
 
   const SequenceSet& sequences() const { return pin_.sequences(); }
-  // Call before the payload is released. `successor` never decreases.
-  void add(std::uint64_t sequence, std::uint64_t successor);
-  void on_commit(std::uint64_t committed);
+  // Call before the payload is released. The removal is committed once both the message `successor`
+  // and the log entry `index` are. Removals commit in the order of the calls.
+  void add(std::uint64_t sequence, std::uint64_t successor, std::uint64_t index);
+  void on_commit(std::uint64_t committed, std::uint64_t index);
 
  private:
   struct Entry {
     std::uint64_t sequence = 0;
     std::uint64_t successor = 0;
+    std::uint64_t index = 0;
   };
 
   SlimDeque<Entry> entries_;

@@ -359,9 +359,6 @@ void ReplicaState::propagate_removals(bool needs_commit) {
     removal_index_ = last_message_removal_index_ = std::max(removal_index_, index);
     release(first, stream_.last_sequence());
   }
-  if (cause_ == ConsumerSet::Removal::deleted) {
-    deletion_index_ = log_.last();
-  }
   for (const Stream::Removed& removed : stream_.removed()) {
     const StreamSubject& subject = stream_.messages().subjects().at(removed.subject);
     const bool is_erased = !released_.erased.empty() && released_.erased.back() == removed.sequence;
@@ -387,7 +384,8 @@ void ReplicaState::keep_displaced(std::uint64_t sequence) {
   if (displaced_ == nullptr) {
     displaced_ = std::make_unique<DisplacedMessages>(step_.memory, open_read_pins());
   }
-  displaced_->add(sequence, stream_.last_sequence());
+  displaced_->add(sequence, stream_.last_sequence(),
+                  cause_ == ConsumerSet::Removal::displaced ? 0 : log_.last());
 }
 
 const SequenceSet* ReplicaState::displaced() const {
@@ -397,7 +395,7 @@ const SequenceSet* ReplicaState::displaced() const {
 void ReplicaState::on_commit(std::uint64_t sequence) {
   consumers_.on_commit(sequence);
   if (displaced_ != nullptr) {
-    displaced_->on_commit(sequence);
+    displaced_->on_commit(sequence, log_.durable());
     if (displaced_->sequences().empty()) {
       displaced_.reset();
     }

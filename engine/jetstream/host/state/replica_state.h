@@ -123,8 +123,6 @@ class ReplicaState {
   // removed message that was the last of its subject. They may lie one past the log's end.
   std::uint64_t removal_index() const { return removal_index_; }
   std::uint64_t last_message_removal_index() const { return last_message_removal_index_; }
-  // No deletion or purge that has removed a message has a later index.
-  std::uint64_t deletion_index() const { return deletion_index_; }
   // About how many index pages have lost messages to trims and large expiries so far.
   std::uint64_t trimmed_pages() const { return trimmed_pages_; }
   bool is_deleted() const { return is_deleted_; }
@@ -211,7 +209,6 @@ class ReplicaState {
   std::shared_ptr<ReadPins> read_pins_;  // destroyed before the pins of the members above
   std::uint64_t trimmed_pages_ = 0;
   std::uint64_t last_trimmed_page_ = 0;
-  std::uint64_t deletion_index_ = 0;
   std::uint64_t removal_index_ = 0;
   std::uint64_t last_message_removal_index_ = 0;
   std::unique_ptr<mqtt_state::SessionTable> mqtt_sessions_;
