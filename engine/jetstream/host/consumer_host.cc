@@ -390,6 +390,9 @@ void ConsumerHost::pump_push() {
   if (!is_bound()) {
     return;
   }
+  if (is_unheard_ && !config().feeds_stream()) {
+    feed_.on_pull(true);  // a first subscription is like a first pull
+  }
   inactivity_.on_activity(now(), true);
   while (push_run() && is_bound()) {
   }

@@ -5,6 +5,7 @@
 #include "engine/base/scratch_text.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
+#include "engine/jetstream/host/state/displaced_messages.h"
 #include "engine/jetstream/host/stream_replica.h"
 
 namespace rubus {
@@ -34,6 +35,10 @@ bool begins_burst(const MessageFilter& filter, std::uint64_t sequence) {
 bool delivers_displaced(const JetStreamContext& context, const Consumer& consumer) {
   return consumer.config().settings.order_by.empty() && consumer.deferred().empty() &&
          feature_level(context) >= feature::kept_first_values;
+}
+
+bool may_have_unlisted_deletions(const ReplicaState& state) {
+  return state.displaced() != nullptr && state.displaced()->count() >= displaced_messages_max;
 }
 
 }  // namespace
@@ -225,7 +230,8 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
       return false;
     }
     // A redriven copy can have a sequence that is not committed yet.
-    if (now() < pacer_.holds_until() || next.sequence > home_.committed()) {
+    if (now() < pacer_.holds_until() || next.sequence > home_.committed() ||
+        (consumer_.config().feeds_stream() && may_have_unlisted_deletions(home_.state()))) {
       is_delayed_ = true;
       return false;
     }

@@ -4,7 +4,6 @@ namespace rubus {
 
 namespace {
 
-constexpr std::size_t displaced_messages_max = 16'384;
 constexpr std::uint64_t displaced_bytes_each = 40;
 
 }  // namespace
@@ -14,6 +13,8 @@ void DisplacedMessages::add(std::uint64_t sequence, std::uint64_t successor, std
     entries_.push_back({sequence, successor, index});
     pin_.add(sequence);
     memory_.add(displaced_bytes_each);
+  } else if (index != 0) {
+    entries_.front().index = index;
   }
 }
 

@@ -12,6 +12,9 @@
 
 namespace rubus {
 
+// A full list stays full until the deletions that did not fit have committed.
+inline constexpr std::size_t displaced_messages_max = 16'384;
+
 class DisplacedMessages {
  public:
   DisplacedMessages(MemoryBudget& budget, std::weak_ptr<ReadPins> pins)
