@@ -6,6 +6,7 @@
 #include "engine/auth/permission_template.h"
 #include "engine/auth/permissions.h"
 #include "engine/login/callout_policy.h"
+#include "engine/login/configured_grant.h"
 #include "engine/login/logins.h"
 #include "engine/text/quoted.h"
 
@@ -14,6 +15,8 @@ namespace rubus {
 namespace {
 
 constexpr std::size_t user_jwt_bytes_max = 65'536;
+// Without an error, so that the client reconnects.
+constexpr LoginEnd unchecked_secret{{}, CloseReason::authentication_timeout};
 
 void fill_from_cookies(const TransportFacts& transport, Credentials& given) {
   const auto fill = [](std::string& field, const std::string& cookie) {
@@ -27,10 +30,6 @@ void fill_from_cookies(const TransportFacts& transport, Credentials& given) {
   fill(given.token, transport.cookie_token);
 }
 
-std::string shared_secret(const Authorization& authorization) {
-  return authorization.token + "\n" + authorization.username + "\n" + authorization.password;
-}
-
 std::int64_t lower_limit(std::int64_t a, std::int64_t b) {
   return a < 0 || b < 0 ? std::max(a, b) : std::min(a, b);
 }
@@ -39,16 +38,6 @@ std::int64_t lower_limit(std::int64_t a, std::int64_t b) {
 bool lacks_valid_account(const Logins& logins, const User* user) {
   return logins.step.options->authorization.operators.is_enabled() &&
          (user == nullptr || !logins.directory.is_valid(user->account));
-}
-
-// Keeps what is_admitted_anonymously() looks at, without the secrets.
-Credentials without_secrets(const Credentials& given) {
-  return {given.token.empty() ? "" : "-",
-          given.username,
-          given.password.empty() ? "" : "-",
-          given.nkey,
-          {},
-          {}};
 }
 
 }  // namespace
@@ -76,13 +65,6 @@ struct Login::Attempt {
   std::string zone;  // the result of the job for `zone_name`
 };
 
-// What a reload is compared with.
-struct Login::ConfiguredGrant {
-  std::optional<User> user;
-  std::string secret;  // the token or single user, if there is no named user
-  Credentials given;
-};
-
 Login::Login(Logins& logins, ConnectionId connection, ConnectionType type, OnEvent on_event,
              std::uint32_t mqtt_listener)
     : logins_(logins),
@@ -102,7 +84,7 @@ const User* Login::user() const {
   if (jwt_user_ != nullptr) {
     return &jwt_user_->user;
   }
-  return configured_ != nullptr && configured_->user.has_value() ? &*configured_->user : nullptr;
+  return configured_ == nullptr ? nullptr : configured_->user();
 }
 
 std::int64_t Login::subscriptions_max(std::int64_t limit) const {
@@ -417,15 +399,11 @@ LoginStatus Login::admit_configured(const User* user) {
   jwt_user_.reset();
   jwt_facts_.reset();
   configured_.reset();
-  if (user != nullptr) {
-    User guarded = *user;
-    guarded.permissions =
-        guard_callout_subject(user->permissions, user->account, callout_of(nullptr));
-    configured_ = std::make_unique<ConfiguredGrant>(ConfiguredGrant{std::move(guarded), {}, {}});
-  } else if (!given.token.empty() || !given.username.empty() || !given.password.empty() ||
-             !given.nkey.empty()) {
-    configured_ = std::make_unique<ConfiguredGrant>(
-        ConfiguredGrant{{}, shared_secret(authorization()), without_secrets(given)});
+  if (user != nullptr || !given.token.empty() || !given.username.empty() ||
+      !given.password.empty() || !given.nkey.empty()) {
+    configured_ =
+        std::make_unique<ConfiguredGrant>(authorization(), user, given, attempt_->request.tls);
+    memory_.set(configured_->credential_bytes());
   }
   return LoginStatus::admitted;
 }
@@ -551,41 +529,30 @@ void Login::recheck_jwt() {
   }
 }
 
-// A connection keeps its login only if the new configuration would still accept it.
 void Login::recheck_configured() {
-  const Options& rules = *logins_.rules(type_, mqtt_listener_);
-  const Authorization& now = rules.authorization;
-  const User* const before = user();
-  if (lacks_valid_account(logins_, before)) {
+  if (lacks_valid_account(logins_, user())) {
     end({"Account Authentication Expired", CloseReason::authentication_expired});
     return;
   }
-  if (needs_callout(now, type_, configured_ != nullptr ? configured_->given : Credentials(),
-                    before)) {
-    end({"Authorization Violation"});
-    return;
-  }
-  if (before == nullptr) {
-    const ConfiguredGrant grant = configured_ != nullptr ? *configured_ : ConfiguredGrant();
-    if (now.is_required() && !is_admitted_anonymously(rules, grant.given) &&
-        (!now.users.empty() || grant.secret != shared_secret(now))) {
-      end({"Authorization Violation"});
+  ConfiguredGrant anonymous;
+  GrantReview review = (configured_ == nullptr ? anonymous : *configured_)
+                           .review(*logins_.rules(type_, mqtt_listener_), type_);
+  if (review.check.has_value()) {
+    logins_.tracked_[connection_] = this;
+    if (!logins_.review(*std::move(review.check), connection_)) {
+      review.end = unchecked_secret;
     }
-    return;
   }
-  const auto fresh = std::ranges::find_if(now.users, [before](const User& each) {
-    return each.name == before->name && each.nkey == before->nkey;
-  });
-  if (fresh == now.users.end() || fresh->account != before->account) {
-    end({{}, CloseReason::client_closed});
-  } else if (fresh->password != before->password ||
-             !allows_type(*fresh, ConnectionType::standard)) {
-    end({"Authorization Violation"});
-  } else if (auto guarded =
-                 guard_callout_subject(fresh->permissions, fresh->account, callout_of(nullptr));
-             !same_permissions(guarded, before->permissions)) {
-    configured_->user.emplace(*fresh).permissions = std::move(guarded);
+  if (review.end.has_value()) {
+    end(*review.end);
+  } else if (review.has_new_permissions) {
     on_event_({LoginEvent::Kind::permissions_changed});
+  }
+}
+
+void Login::on_review_done(std::string_view hash, const JobDone& done) {
+  if (is_active_ && configured_ != nullptr && !configured_->on_checked(hash, done.accepted)) {
+    end(done.result == job_not_run ? unchecked_secret : LoginEnd{"Authorization Violation"});
   }
 }
 

@@ -19,6 +19,7 @@
 
 namespace rubus {
 
+class ConfiguredGrant;
 class Logins;
 struct CalloutOutcome;
 
@@ -79,11 +80,11 @@ class Login {
  private:
   friend class Logins;
   struct Attempt;
-  struct ConfiguredGrant;
 
   // Called by Logins.
   void keep_job_result(const std::string& result);
   void on_job_done(const JobDone& done);
+  void on_review_done(std::string_view hash, const JobDone& done);
   void on_lookup_finished();
   void end(const LoginEnd& why);
 

@@ -26,20 +26,53 @@ bool Logins::submit(Job job, ConnectionId connection) {
       !step.begin_job(std::move(job), connection)) {
     return false;
   }
-  job_bytes_.emplace(step.output->jobs.back().ticket, bytes);
+  jobs_.emplace(step.output->jobs.back().ticket, RunningJob{bytes});
   job_memory_.add(bytes);
   return true;
 }
 
+bool Logins::review(Job job, ConnectionId connection) {
+  HashAndSecret key(job.hash, job.secret);
+  if (!reviews_.contains(key)) {
+    if (!submit(std::move(job), connection)) {
+      return false;
+    }
+    RunningJob& running = jobs_[step.output->jobs.back().ticket];
+    running.reviewed = key;
+    job_memory_.add(2 * running.bytes);  // for the two copies of the key
+    running.bytes *= 3;
+  }
+  reviews_[std::move(key)].push_back(connection);
+  return true;
+}
+
+void Logins::finish_review(const HashAndSecret& reviewed, const JobDone& done) {
+  if (done.result == job_not_run) {
+    step.log(LogLevel::warning, "Password not checked after a reload; its clients must reconnect");
+  }
+  const std::vector<ConnectionId> connections = std::move(reviews_[reviewed]);
+  reviews_.erase(reviewed);
+  for (const ConnectionId connection : connections) {
+    if (const auto login = tracked_.find(connection); login != tracked_.end()) {
+      login->second->on_review_done(reviewed.first, done);
+    }
+  }
+}
+
 bool Logins::on_job_done(const JobDone& done) {
-  const auto job = job_bytes_.find(done.ticket);
-  if (job == job_bytes_.end()) {
+  const auto job = jobs_.find(done.ticket);
+  if (job == jobs_.end()) {
     return callouts.on_job_done(done);
   }
-  job_memory_.set(job_memory_.bytes() - job->second);
-  job_bytes_.erase(job);
+  const RunningJob finished = std::move(job->second);
+  job_memory_.set(job_memory_.bytes() - finished.bytes);
+  jobs_.erase(job);
   const ConnectionId connection = step.jobs[done.ticket];
   step.jobs.erase(done.ticket);
+  if (finished.reviewed.has_value()) {
+    finish_review(*finished.reviewed, done);
+    return true;
+  }
   if (const auto login = tracked_.find(connection); login != tracked_.end()) {
     login->second->keep_job_result(done.result);
   }

@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/base/sorted.h"
 #include "engine/login/callouts.h"
@@ -44,8 +46,17 @@ class Logins {
   friend class Login;
   using ByAccount = SortedSet<std::pair<std::string, ConnectionId>>;
 
+  using HashAndSecret = std::pair<std::string, std::string>;
+  struct RunningJob {
+    std::uint64_t bytes = 0;
+    std::optional<HashAndSecret> reviewed = std::nullopt;  // such a job never admits a connection
+  };
+
   // False: too many are in progress.
   bool submit(Job job, ConnectionId connection);
+  // The same for an admitted connection after a reload. Equal checks share one job.
+  bool review(Job job, ConnectionId connection);
+  void finish_review(const HashAndSecret& reviewed, const JobDone& done);
   // A step advances only a few JWT logins, so that a burst does not delay established clients.
   bool take_turn();
   // The login continues with on_job_done() in a later step. False: too many wait.
@@ -55,14 +66,15 @@ class Logins {
 
   std::shared_ptr<const Options> rules_source_;
   SortedMap<std::pair<ConnectionType, std::uint32_t>, std::shared_ptr<const Options>> rules_;
-  SortedMap<ConnectionId, Login*> tracked_;  // pending, or admitted by a JWT
+  SortedMap<ConnectionId, Login*> tracked_;  // pending, reviewed by a job, or admitted by a JWT
   ByAccount awaiting_account_;
   ByAccount admitted_;
   std::deque<std::pair<ConnectionId, bool>> deferred_;  // job results first, then new logins
   std::uint64_t turn_step_ = 0;
   std::uint32_t turns_taken_ = 0;  // in that step
   SortedSet<std::pair<WallTime, ConnectionId>> expiring_;
-  SortedMap<JobTicket, std::uint64_t> job_bytes_;  // a job may outlive its connection
+  SortedMap<JobTicket, RunningJob> jobs_;  // a job may outlive its connection
+  SortedMap<HashAndSecret, std::vector<ConnectionId>> reviews_;
   MemoryCharge job_memory_{step.memory, MemoryUse::queues};
 };
 

@@ -260,6 +260,11 @@ void LeafSession::on_login_event(const LoginEvent& event) {
       close("its permissions changed; they apply when it reconnects", true);
       return;
     case LoginEvent::Kind::ended:
+      if (event.end.reason == CloseReason::authentication_timeout) {
+        reason_ = event.end.reason;
+        refuse("Authentication Timeout");
+        return;
+      }
       reason_ = event.end.error.empty() ? CloseReason::authentication_failure : event.end.reason;
       refuse(event.end.error.empty() ? "Authorization Violation" : event.end.error);
       return;

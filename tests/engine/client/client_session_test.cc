@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 
 #include "tests/engine/shard_harness.h"
 
@@ -326,6 +327,69 @@ TEST(ClientSession, a_password_check_that_began_before_a_reload_is_made_again) {
   shard.reload(with_users({user("b", "b")}));
   ASSERT_TRUE(shard.finish_job(true));
   EXPECT_EQ(shard.take(client), "-ERR 'Authorization Violation'\r\n");
+}
+
+TEST(ClientSession, the_check_of_a_new_hash_does_not_admit_a_second_connect) {
+  const std::string hash = "$2a$11$" + std::string(53, 'a');
+  ShardHarness shard(with_users({user("a", "a"), user("admin", hash)}));
+  const int client = shard.connect(R"({"verbose":false,"user":"a","pass":"a"})");
+  shard.reload(with_users({user("a", hash), user("admin", hash)}));
+  EXPECT_EQ(shard.send(client, "PING\r\n"), "PONG\r\n");
+  EXPECT_EQ(shard.send(client, login("admin", "wrong")), "");
+  ASSERT_TRUE(shard.finish_job(true));
+  EXPECT_EQ(shard.take(client), "");
+  ASSERT_TRUE(shard.finish_job(false));
+  EXPECT_EQ(shard.take(client), "-ERR 'Authorization Violation'\r\n");
+}
+
+TEST(ClientSession, clients_with_one_password_share_the_check_of_a_new_hash) {
+  ShardHarness shard(with_users({user("a", "a")}));
+  const std::string_view credentials = R"({"verbose":false,"user":"a","pass":"a"})";
+  const std::array clients = {shard.connect(credentials), shard.connect(credentials)};
+  shard.reload(with_users({user("a", "$2a$11$" + std::string(53, 'x'))}));
+  shard.reload(with_users({user("a", "$2a$11$" + std::string(53, 'y'))}));
+  ASSERT_EQ(shard.jobs().size(), 2U);
+  ASSERT_TRUE(shard.finish_job(false));
+  EXPECT_FALSE(shard.is_closed(clients[0])) << "that hash is no longer in force";
+  ASSERT_TRUE(shard.finish_job(false));
+  for (const int client : clients) {
+    EXPECT_EQ(shard.take(client), "-ERR 'Authorization Violation'\r\n");
+  }
+}
+
+TEST(ClientSession, a_password_gains_no_rights_before_its_new_hash_is_checked) {
+  for (const bool is_checked : {false, true}) {
+    User limited = user("a", "a");
+    limited.permissions.emplace().publish_deny = {"admin"};
+    ShardHarness shard(with_users({limited}));
+    const int client = shard.connect(R"({"verbose":false,"user":"a","pass":"a"})");
+    limited.password = "$2a$11$" + std::string(53, 'a');
+    shard.reload(with_users({limited}));
+    ASSERT_TRUE(!is_checked || shard.finish_job(true));
+    shard.reload(with_users({user("a", limited.password)}));
+    EXPECT_EQ(shard.take(client), "");
+    EXPECT_EQ(shard.is_closed(client), !is_checked);
+  }
+}
+
+TEST(ClientSession, a_new_hash_that_cannot_be_checked_closes_without_an_error) {
+  ShardHarness shard(with_users({user("a", "a")}));
+  const int client = shard.connect(R"({"verbose":false,"user":"a","pass":"a"})");
+  shard.reload(with_users({user("a", "$2a$11$" + std::string(53, 'a'))}));
+  ASSERT_EQ(shard.jobs().size(), 1U);
+  shard.step({JobDone{shard.jobs().front().ticket, false, job_not_run}});
+  EXPECT_EQ(shard.take(client), "");
+  EXPECT_TRUE(shard.is_closed(client));
+}
+
+TEST(ClientSession, a_client_with_the_right_password_reconnects_when_users_are_introduced) {
+  ShardHarness shard;
+  const int right = shard.connect(R"({"verbose":false,"user":"a","pass":"a"})");
+  const int wrong = shard.connect(R"({"verbose":false,"user":"a","pass":"b"})");
+  shard.reload(with_users({user("a", "a")}));
+  EXPECT_EQ(shard.take(right), "");
+  EXPECT_TRUE(shard.is_closed(right));
+  EXPECT_EQ(shard.take(wrong), "-ERR 'Authorization Violation'\r\n");
 }
 
 TEST(ClientSession, a_user_name_cannot_forge_a_log_line) {
