@@ -147,6 +147,86 @@ void pull_after_async_writes(TaskWorld& world) {
           "a pull does not see an acknowledged write");
 }
 
+void poll_faster_than_flushes(TaskWorld& world) {
+  world.create_stream("S", R"(,"persist_mode":"async","max_msgs_per_subject":1)");
+  world.api("CONSUMER.CREATE.S.W", R"({"stream_name":"S","config":{"ack_policy":"none"}})");
+  world.subscribe("watch");
+  world.nodes()[0].slow_disks(milliseconds(150 + draw(world, 100)), world.now() + seconds(10));
+  for (int count = 0; count < 1000; ++count) {
+    world.send({"S.x", "", "", "reading"});
+    if (count % 10 == 0) {
+      world.send({"$JS.API.CONSUMER.MSG.NEXT.S.W", "watch", "", R"({"expires":95000000})"});
+    }
+    world.wait(milliseconds(10));
+  }
+  const auto values = std::ranges::count(world.take_received(), "reading", &Frame::payload);
+  require(values >= 10, "a polling worker gets " + std::to_string(values) + " values in 10 s");
+}
+
+// A copy that is behind makes the leader list more deletions than it can hold.
+void copy_behind_many_deletions(TaskWorld& world) {
+  constexpr std::uint64_t purged = 24'000;
+  constexpr std::uint64_t jobs = 200;
+  world.create_stream("S");
+  world.api("CONSUMER.CREATE.S.AWAY",
+            R"({"stream_name":"S","config":{"durable_name":"AWAY","sourcing":true,)"
+            R"("ack_policy":"none","deliver_subject":"away"}})");
+  for (std::uint64_t count = 0; count < purged + jobs; ++count) {
+    world.send({"S.old", "", "", "job"});
+    world.wait(microseconds(50));
+  }
+  world.api("STREAM.CREATE.C", R"({"name":"C","sources":[{"name":"S","filter_subject":"S.new"}]})");
+  world.wait(seconds(2));
+  for (Node& node : world.nodes()) {
+    node.slow_disks(milliseconds(150), world.now() + seconds(1));
+  }
+  for (std::uint64_t end = 1000; end <= purged; end += 1000) {
+    world.send({"$JS.API.STREAM.PURGE.S", "purged", "", R"({"seq":)" + number_text(end) + "}"});
+  }
+  for (std::uint64_t job = 0; job < jobs * 5; ++job) {
+    world.send({"S.new", "", "", "reading"});
+    world.send({"S.old", "", "", "job"});
+    world.send({"$JS.API.STREAM.MSG.DELETE.S", "deleted", "",
+                R"({"no_erase":true,"seq":)" + number_text(purged + jobs + 2 * job + 2) + "}"});
+    if (job == jobs * 4) {
+      world.subscribe("info");
+      world.send({"$JS.API.STREAM.INFO.C", "info", "", ""});
+    }
+    world.wait(milliseconds(4));
+  }
+  const std::vector<Frame> info = world.take_received();
+  const std::uint64_t copied = info.empty() ? 0 : number_in(info[0].payload(), "messages");
+  require(copied >= jobs * 3, "a source copies " + number_text(copied) + " of 800 messages");
+}
+
+// The marker that removes an expired value commits well after the first pull.
+void markers_after_a_restart(TaskWorld& world) {
+  constexpr std::uint64_t keys = 20;
+  world.create_stream("S", R"(,"max_age":5000000000,"subject_delete_marker_ttl":5000000000)");
+  world.api("CONSUMER.CREATE.S.W",
+            R"({"stream_name":"S","config":{"durable_name":"W","deliver_subject":"watch"}})");
+  for (std::uint64_t key = 0; key < keys; ++key) {
+    world.request("S." + number_text(key), "command");
+  }
+  for (Node& node : world.nodes()) {
+    node.end(false);
+  }
+  world.wait(seconds(6));
+  world.subscribe("watch");
+  for (Node& node : world.nodes()) {
+    node.slow_disks(milliseconds(100), world.now() + seconds(30));
+    node.start();
+  }
+  std::uint64_t markers = 0;
+  world.eventually(seconds(30), "a consumer misses delete markers", [&] {
+    for (const Frame& frame : world.take_received()) {
+      require(frame.payload().empty(), "a consumer gets an expired message");
+      ++markers;
+    }
+    return markers >= keys;
+  });
+}
+
 }  // namespace
 
 std::vector<Task> flush_tasks() {
@@ -157,6 +237,9 @@ std::vector<Task> flush_tasks() {
       {.name = "flushes/short_lifetime", .play = lifetime_ends_before_commit, .nodes = {1}},
       {.name = "flushes/steady_purges", .play = copy_behind_steady_purges, .nodes = {1, 3}},
       {.name = "flushes/async_pull", .play = pull_after_async_writes, .nodes = {1}},
+      {.name = "flushes/polling", .play = poll_faster_than_flushes, .nodes = {1}},
+      {.name = "flushes/many_deletions", .play = copy_behind_many_deletions, .nodes = {1, 3}},
+      {.name = "flushes/markers", .play = markers_after_a_restart, .nodes = {1, 3}},
   };
   for (Task& task : tasks) {
     task.store_mib = 1024;

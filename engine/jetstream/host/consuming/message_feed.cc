@@ -1,11 +1,11 @@
 #include "engine/jetstream/host/consuming/message_feed.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/scratch_text.h"
 #include "engine/base/text_number.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
-#include "engine/jetstream/host/state/displaced_messages.h"
 #include "engine/jetstream/host/stream_replica.h"
 
 namespace rubus {
@@ -37,16 +37,14 @@ bool delivers_displaced(const JetStreamContext& context, const Consumer& consume
          feature_level(context) >= feature::kept_first_values;
 }
 
-bool may_have_unlisted_deletions(const ReplicaState& state) {
-  return state.displaced() != nullptr && state.displaced()->count() >= displaced_messages_max;
-}
-
 }  // namespace
 
 void MessageFeed::on_pull(bool is_only_pull) {
   if (home_.stream().config().is_async) {
     skipped_for_ = home_.state().last_sequence();
-    consumer_.unread().forget_displaced(is_only_pull ? skipped_for_ : 0);
+    // Pulls that are shorter than a flush would otherwise never get a busy key.
+    const bool continues_wait = std::exchange(is_pull_unserved_, consumer_.left() > 0);
+    consumer_.unread().forget_displaced(is_only_pull && !continues_wait ? skipped_for_ : 0);
   }
 }
 
@@ -231,7 +229,7 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
     }
     // A redriven copy can have a sequence that is not committed yet.
     if (now() < pacer_.holds_until() || next.sequence > home_.committed() ||
-        (consumer_.config().feeds_stream() && may_have_unlisted_deletions(home_.state()))) {
+        (consumer_.config().feeds_stream() && home_.state().has_unlisted_deletions())) {
       is_delayed_ = true;
       return false;
     }
@@ -361,6 +359,7 @@ void MessageFeed::deliver(const Ready& ready, const MatchResult& subscribers,
   ensure(ready.next.sequence <= home_.committed(), "only durable messages are handed out");
   ++context_.handed_out;
   sent_at_ = now();
+  is_pull_unserved_ = false;
   overdue_since_ = congested_since_ = Instant::never();
   pacer_.on_sent();
   context_.post.hand_out(

@@ -100,7 +100,8 @@ class MessageFeed {
   std::uint64_t skipped_for_ = 0;         // until it commits, uncommitted messages count
   Instant overdue_since_ = Instant::never();
   Instant congested_since_ = Instant::never();
-  Instant sent_at_;  // of the last delivery
+  Instant sent_at_;                // of the last delivery
+  bool is_pull_unserved_ = false;  // the last pull found unread messages, and got none
   bool may_be_deposed_ = false;
   bool has_fresh_read_ = false;  // from the start of a read to the end of the round after it
   bool is_delayed_ = false;      // the last round stopped although messages are available

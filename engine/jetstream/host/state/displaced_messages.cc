@@ -4,6 +4,7 @@ namespace rubus {
 
 namespace {
 
+constexpr std::size_t displaced_messages_max = 16'384;
 constexpr std::uint64_t displaced_bytes_each = 40;
 
 }  // namespace
@@ -14,11 +15,12 @@ void DisplacedMessages::add(std::uint64_t sequence, std::uint64_t successor, std
     pin_.add(sequence);
     memory_.add(displaced_bytes_each);
   } else if (index != 0) {
-    entries_.front().index = index;
+    unlisted_index_ = index;
   }
 }
 
 void DisplacedMessages::on_commit(std::uint64_t committed, std::uint64_t index) {
+  unlisted_index_ = unlisted_index_ > index ? unlisted_index_ : 0;
   SequenceSet gone;
   for (; !entries_.empty() && entries_.front().successor <= committed &&
          entries_.front().index <= index;

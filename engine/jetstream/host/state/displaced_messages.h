@@ -12,15 +12,15 @@
 
 namespace rubus {
 
-// A full list stays full until the deletions that did not fit have committed.
-inline constexpr std::size_t displaced_messages_max = 16'384;
-
 class DisplacedMessages {
  public:
   DisplacedMessages(MemoryBudget& budget, std::weak_ptr<ReadPins> pins)
       : pin_(std::move(pins)), memory_(budget, MemoryUse::queues) {}
 
   const SequenceSet& sequences() const { return pin_.sequences(); }
+  // True until the deletions that did not fit the list have committed.
+  bool has_unlisted_deletions() const { return unlisted_index_ != 0; }
+  bool empty() const { return entries_.empty() && !has_unlisted_deletions(); }
   // Call before the payload is released. The removal is committed once both the message `successor`
   // and the log entry `index` are. Removals commit in the order of the calls.
   void add(std::uint64_t sequence, std::uint64_t successor, std::uint64_t index);
@@ -34,6 +34,7 @@ class DisplacedMessages {
   };
 
   SlimDeque<Entry> entries_;
+  std::uint64_t unlisted_index_ = 0;
   ReadPin pin_;
   MemoryCharge memory_;
 };

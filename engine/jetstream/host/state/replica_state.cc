@@ -392,11 +392,15 @@ const SequenceSet* ReplicaState::displaced() const {
   return displaced_ == nullptr ? nullptr : &displaced_->sequences();
 }
 
+bool ReplicaState::has_unlisted_deletions() const {
+  return displaced_ != nullptr && displaced_->has_unlisted_deletions();
+}
+
 void ReplicaState::on_commit(std::uint64_t sequence) {
   consumers_.on_commit(sequence);
   if (displaced_ != nullptr) {
     displaced_->on_commit(sequence, log_.durable());
-    if (displaced_->sequences().empty()) {
+    if (displaced_->empty()) {
       displaced_.reset();
     }
   }

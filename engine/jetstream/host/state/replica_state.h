@@ -54,13 +54,15 @@ class ReplicaState {
     const bool is_valid = execute(entry);
     constexpr bool only_removes =
         std::is_same_v<Entry, DeliveryStep> || std::is_same_v<Entry, AckStep>;
-    if constexpr (!only_removes && !std::is_same_v<Entry, EventStep>) {
+    if constexpr (std::is_same_v<Entry, MessageEntry>) {
+      // A delete marker removes what has expired.
+      cause_ = entry.headers.marker_reason.empty() ? ConsumerSet::Removal::displaced
+                                                   : ConsumerSet::Removal::other;
+    } else if constexpr (!only_removes && !std::is_same_v<Entry, EventStep>) {
       constexpr bool deletes = std::is_same_v<Entry, DeletedEntry> ||
                                std::is_same_v<Entry, PurgedEntry> ||
                                std::is_same_v<Entry, TrimmedEntry>;
-      cause_ = std::is_same_v<Entry, MessageEntry> ? ConsumerSet::Removal::displaced
-               : deletes                           ? ConsumerSet::Removal::deleted
-                                                   : ConsumerSet::Removal::other;
+      cause_ = deletes ? ConsumerSet::Removal::deleted : ConsumerSet::Removal::other;
     }
     if (!only_removes || !stream_.removed().empty()) {
       // If a crash loses an expiry, the messages expire again.
@@ -116,6 +118,7 @@ class ReplicaState {
   const std::shared_ptr<ReadPins>& open_read_pins();
   // Null if there are none.
   const SequenceSet* displaced() const;
+  bool has_unlisted_deletions() const;
   void on_commit(std::uint64_t sequence);
   // `notify` is called when the end of a ReadPin has added to released().
   void set_on_unpinned(std::function<void()> notify) { on_unpinned_ = std::move(notify); }
