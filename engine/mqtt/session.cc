@@ -60,6 +60,9 @@ void Session::on_bytes(const Slice& bytes) {
   }
   if (has_unread_input()) {
     intake_.hold(bytes);
+    if (is_packet_deferred_) {
+      settle_reading();
+    }
     return;
   }
   framer_.feed(bytes);
@@ -91,18 +94,13 @@ void Session::run(bool is_last) {
   if (!is_packet_deferred_) {
     framer_.release();
   }
-  settle_intake(is_waiting(), framer_.missing_bytes());
+  settle_reading();
 }
 
 void Session::run_soon() {
   if (!is_closing() && !is_waiting() && !stall_requested_ && !wire_.is_armed(TimerKind::stall)) {
     wire_.arm(TimerKind::stall, nanoseconds(1));
   }
-}
-
-void Session::resume() {
-  is_throttled_ = false;
-  run();
 }
 
 MaybeError Session::on_frame(Framing framing) {
@@ -501,7 +499,7 @@ void Session::on_timer(const Timer& timer) {
 
 void Session::on_keep_alive_timer() {
   const Instant now = context_.step.now;
-  if (intake_.is_paused()) {
+  if (is_input_delayed()) {
     wire_.keepalive.on_input(now);  // its packets could not be read
   }
   if (const Instant deadline = wire_.keepalive.last_input() + silence_max_; deadline > now) {
@@ -537,6 +535,9 @@ void Session::close_with_error(std::string_view error, CloseReason reason) {
 
 // A client that reads but does not acknowledge can still be told that it is too slow.
 void Session::close(CloseReason reason, bool after_flush) {
+  if (reason == CloseReason::server_shutdown) {
+    read_remaining_input();
+  }
   end(reason, Error{to_reason_code(reason), close_reason_text(reason)},
       after_flush || (reason == CloseReason::slow_consumer_pending_bytes && outbound().empty()));
 }

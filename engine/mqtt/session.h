@@ -36,7 +36,10 @@ class Session final : public ClientConnection, private SessionClient {
   void on_options(const Options& before);
   void on_gone(CloseCause cause);
   void on_shards_synced();
-  void resume();
+  void resume() {
+    is_throttled_ = false;
+    run();
+  }
   bool deliver(Subscription& subscription, const PublishCommand& publish,
                const ClientConnection* from) {
     return !is_closing() && live_.offer(subscription, publish, from == this);
@@ -130,11 +133,21 @@ class Session final : public ClientConnection, private SessionClient {
   bool wants_deliveries() const;
   std::vector<StateSubscription> retained_subscriptions() const { return filters_.for_retained(); }
 
-  bool is_waiting() const {
+  bool is_blocked() const {
     return phase_ == Phase::authenticating || phase_ == Phase::opening || is_throttled_ ||
-           is_link_congested_ || publisher_.is_congested() || requests_.is_congested() ||
-           (is_packet_deferred_ && has_pending_publishes());
+           is_link_congested_ || publisher_.is_congested() || requests_.is_congested();
   }
+  bool is_waiting() const {
+    return is_blocked() || (is_packet_deferred_ && has_pending_publishes());
+  }
+  // It reads a little past a deferred packet, so that a takeover or a stop finds a DISCONNECT.
+  void settle_reading() {
+    const bool has_read_enough =
+        is_packet_deferred_ && (intake_.held() >= 64 || intake_.held_bytes() >= 16'384 ||
+                                context_.step.memory.is_loaded());
+    settle_intake(has_read_enough || is_blocked(), framer_.missing_bytes());
+  }
+  bool is_input_delayed() const { return intake_.is_paused() || is_packet_deferred_; }
   bool has_pending_publishes() const { return link_ != nullptr && link_->has_pending_publishes(); }
   bool must_defer_packet() {
     const PacketType type = framer_.packet().type();
@@ -149,7 +162,7 @@ class Session final : public ClientConnection, private SessionClient {
   void run_soon();
   // Goes on reading if the session has stopped waiting.
   void wake() {
-    if (intake_.is_paused()) {
+    if (is_input_delayed()) {
       run_soon();
     }
   }

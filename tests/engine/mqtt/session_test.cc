@@ -116,6 +116,41 @@ TEST(MqttSession, subscription_changes_do_not_overtake_earlier_messages) {
             publish("t", "2") + puback(2) + unsuback);
 }
 
+TEST(MqttSession, a_stop_keeps_the_packets_behind_a_waiting_subscription) {
+  const auto retained = [](std::string_view value) {
+    return '\x31' + publish("t", value).substr(1);
+  };
+  Broker broker;
+  const int client = broker.join("a");
+  broker.stall_disk(true);
+  broker.ask(client, retained("online") + subscribe("t"));
+  ASSERT_FALSE(broker.is_paused(client));
+  broker.ask(client, retained("asleep"));
+  broker.step({ShutdownRequested{}});
+  broker.stall_disk(false);
+  broker.advance(seconds(1));
+  ShardHarness next(broker_options(), 1, broker.disk());
+  next.advance(seconds(1));
+  const int reader = next.open_peer(ConnectionKind::mqtt, {});
+  next.send_only(reader, connect("b") + subscribe("t"));
+  next.advance(seconds(1));
+  EXPECT_TRUE(next.take(reader).ends_with(retained("asleep")));
+}
+
+TEST(MqttSession, it_reads_only_a_little_past_a_waiting_subscription) {
+  Broker broker;
+  const int client = broker.join("a");
+  broker.stall_disk(true);
+  broker.ask(client, publish("t", "1", 1) + subscribe("t"));
+  const std::string large = publish("t", std::string(20'000, 'x'));
+  broker.ask(client, large);
+  EXPECT_TRUE(broker.is_paused(client));
+  broker.stall_disk(false);
+  broker.advance(seconds(1));
+  EXPECT_TRUE(broker.take(client) == puback(1) + suback(0) + large);
+  EXPECT_FALSE(broker.is_paused(client));
+}
+
 TEST(MqttSession, a_subscription_waits_only_for_messages_that_it_may_match) {
   const BlockPool pool;
   MemoryBudget budget(pool);
