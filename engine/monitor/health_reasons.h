@@ -5,6 +5,7 @@
 // with the manual. Add new reasons here, one literal each.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace rubus::health_reasons {
@@ -32,7 +33,12 @@ inline constexpr std::string_view replica_lagging = "entries behind its leader";
 inline constexpr std::string_view consumer_stalled =
     "has pending messages and a waiting client but delivered nothing";
 
+inline constexpr std::string_view lame_duck = "the server is in lame duck mode";
 inline constexpr std::string_view routes_rejected = "route handshakes with the other servers fail";
 inline constexpr std::string_view routes_pending = "waiting for routes to the other servers";
+
+inline std::string with_details(std::string_view reason, std::string_view details) {
+  return std::string(reason).append(details);
+}
 
 }  // namespace rubus::health_reasons

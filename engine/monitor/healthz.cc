@@ -5,16 +5,18 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/host/stream_label.h"
 #include "engine/jetstream/replication/replication.h"
-#include "engine/meta/lost_quorum.h"
 #include "engine/monitor/document_writer.h"
 #include "engine/monitor/health_reasons.h"
 #include "engine/monitor/meta_group.h"
+#include "engine/monitor/replica_health.h"
 #include "engine/monitor/stream_walk.h"
 #include "engine/observer/observer.h"
 
 namespace rubus {
 
 namespace {
+
+using health_reasons::with_details;
 
 // How much is looked at: each more than the one before.
 enum class Scope : std::uint8_t { server, state, rollout, store, everything };
@@ -48,11 +50,6 @@ struct Walks {
 
 // More are not told: one is enough to be ill.
 constexpr std::size_t problems_max = 100;
-
-// `reason` is one of health_reasons.
-std::string with_details(std::string_view reason, std::string_view details) {
-  return std::string(reason).append(details);
-}
 
 Asked read_asked(Query& query) {
   Asked asked;
@@ -165,6 +162,23 @@ std::string why_leaderless(const CatalogueKeeper& catalogue) {
                             ": check that every server has a route to every other");
 }
 
+// Not for $G, which loses JetStream by design when the configuration gains named accounts.
+void check_accounts(const StreamTable& table, const Asked& asked, Problems& problems) {
+  for (const auto& [name, streams] : table.accounts()) {
+    if (name != global_account_name && (asked.account.empty() || asked.account == name) &&
+        !streams->by_name.empty() && table.is_unreachable(*streams) &&
+        problems.size() < problems_max) {
+      problems.push_back({503, "ACCOUNT",
+                          "JetStream stream '" + name + " > " +
+                              std::string(streams->by_name.begin()->first) +
+                              "' cannot be served: " +
+                              with_details(health_reasons::account_missing,
+                                           ", or has no JetStream; restore or purge the account"),
+                          name});
+    }
+  }
+}
+
 void check_store(const MonitorFacts& facts, const Asked& asked, Problems& problems) {
   const JetStream& jetstream = facts.jetstream;
   if (jetstream.context().is_disk_full) {
@@ -186,6 +200,7 @@ void check_store(const MonitorFacts& facts, const Asked& asked, Problems& proble
       problems.push_back({503, "STREAM", advice_on(log, lost), lost.account, lost.name});
     }
   }
+  check_accounts(jetstream.streams(), asked, problems);
 }
 
 void check_consumer(const StreamWalk& walk, Problems& problems) {
@@ -207,116 +222,6 @@ void check_consumer(const StreamWalk& walk, Problems& problems) {
 
 bool is_wanted(const std::string& wanted, std::string_view name) {
   return wanted.empty() || wanted == name;
-}
-
-bool is_kept_here(const Replication& shared, const CatalogueStream& stream) {
-  const MemberId self = shared.catalogue().self();
-  return std::find(stream.members.begin(), stream.members.end(), self) != stream.members.end();
-}
-
-// Such as the former identity of a server with a new disk. A removed server that still runs is not.
-bool has_lost_voter(const CatalogueKeeper& keeper, const Membership& membership) {
-  return std::ranges::any_of(membership.voters, [&keeper](MemberId voter) {
-    return keeper.certain().find(voter) == nullptr && !keeper.is_connected(voter);
-  });
-}
-
-// Until a new replica votes in place of a lost one, the stream cannot lose another server.
-bool is_replacing_voter(const CatalogueKeeper& keeper, const Membership& membership,
-                        const CatalogueStream& stream) {
-  return has_lost_voter(keeper, membership) &&
-         (!membership.is_voter(keeper.self()) || membership.voters.size() > stream.members.size());
-}
-
-// In operator mode an account may be resolved later.
-bool lacks_account(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
-  const StreamTable& streams = facts.jetstream.streams();
-  const MemberId self = facts.jetstream.replication()->catalogue().self();
-  const LogId log = log_of(id, stream.departures_of(self));
-  for (const LogId each : {log, stream.adopted_log}) {
-    if (const auto lost = streams.lost().find(each); lost != streams.lost().end() &&
-                                                     lost->second.lacked_account &&
-                                                     lost->second.account == stream.account) {
-      return true;
-    }
-  }
-  return !facts.context.options->authorization.operators.is_enabled() &&
-         streams.find_account(stream.account) == nullptr;
-}
-
-// An account may be deleted everywhere, or one server may have missed that, so the majority
-// decides.
-bool lacks_jwt(const MonitorFacts& facts, const CatalogueStream& stream) {
-  if (!facts.context.options->authorization.operators.is_enabled()) {
-    return false;
-  }
-  const AccountStreams* const account = facts.jetstream.streams().find_account(stream.account);
-  const Replication& shared = *facts.jetstream.replication();
-  const auto serves_it = [&](const auto& peer) {
-    return std::ranges::count(stream.members, peer.first) > 0 &&
-           peer.second.report.accounts.contains(stream.account);
-  };
-  // An earlier release also reports the accounts that it does not serve.
-  return account != nullptr && !account->is_enabled &&
-         shared.catalogue().certain().feature_level() >= feature::served_accounts &&
-         2 * std::ranges::count_if(shared.reports().peers(), serves_it) >
-             std::ssize(stream.members);
-}
-
-// What this server lacks of a stream that it is to keep; empty: nothing. One that was made since
-// the start may take a moment.
-std::string trouble_of(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
-  const RaftGroup* const group = facts.jetstream.replication()->groups().find(id);
-  if (lacks_jwt(facts, stream)) {
-    return with_details(health_reasons::account_missing, "; push or preload a newly issued JWT");
-  }
-  if (lacks_account(facts, id, stream)) {
-    return with_details(health_reasons::account_missing,
-                        ", or was not at its start; restart it with the account");
-  }
-  // After a boot in the past, old streams seem to be created in the future.
-  if (stream.created > facts.context.started &&
-      stream.created < facts.context.wall + replica_patience &&
-      facts.context.wall - stream.created < replica_patience) {
-    return {};
-  }
-  if (group == nullptr || group->log().last().index == 0 ||
-      (is_replicated_memory_log(group->log_id()) && !group->is_whole() && group->lag() == 0)) {
-    return std::string(health_reasons::replica_empty);
-  }
-  if (const StreamHost* const host = facts.jetstream.streams().find(group->log_id());
-      host != nullptr && host->state().is_loading()) {
-    return with_details(health_reasons::recovering, "; wait for it to finish");
-  }
-  const Instant well_at = facts.jetstream.replication()->groups().kept_up_at(id);
-  if (group->role() == RaftRole::leader ||
-      (well_at != Instant() && facts.context.now - well_at < replica_patience)) {
-    return is_replacing_voter(facts.jetstream.replication()->catalogue(), group->membership(),
-                              stream)
-               ? std::string(health_reasons::membership_change)
-               : std::string();
-  }
-  if (group->leader().value == 0) {
-    return with_details(health_reasons::no_stream_leader,
-                        "; a majority of its replicas must be running and connected, "
-                        "and any server that the log says it waits for");
-  }
-  return group->lag() == 0
-             ? std::string(health_reasons::commit_unknown)
-             : number_text(group->lag()) + " " + std::string(health_reasons::replica_lagging);
-}
-
-// True if the stream lacks a replica, which the meta leader may still assign to this server.
-bool may_be_assigned(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
-  const Replication& shared = *facts.jetstream.replication();
-  const Catalogue& catalogue = shared.catalogue().certain();
-  const auto is_known = [&catalogue](MemberId member) { return catalogue.find(member) != nullptr; };
-  if (std::ranges::count_if(stream.members, is_known) >= stream.config.replicas ||
-      is_kept_here(shared, stream) || has_lost_quorum(catalogue, id, stream)) {
-    return false;
-  }
-  StreamWanted wanted = current_assignment(id, stream);
-  return !place_replacements(facts.jetstream.context(), wanted).has_value();
 }
 
 // Of the streams that this server keeps together with others. False: that was all.
@@ -345,20 +250,13 @@ bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& wa
        (group == nullptr || group->leader().value == 0))) {
     return true;
   }
-  if (const std::string trouble = trouble_of(facts, id, *stream); !trouble.empty()) {
+  if (const std::string trouble = replica_trouble(facts, id, *stream); !trouble.empty()) {
     problems.push_back(
         {503, "STREAM",
          "JetStream stream '" + stream->account + " > " + name + "' is not current: " + trouble,
          stream->account, name});
   }
   return true;
-}
-
-// True while this server joins, or replaces its former self.
-bool is_joining(const CatalogueKeeper& keeper) {
-  const Membership& membership = keeper.group().membership();
-  return keeper.certain().find(keeper.self()) == nullptr || keeper.has_former_self() ||
-         !membership.is_voter(keeper.self()) || has_lost_voter(keeper, membership);
 }
 
 // Whether the next server may be restarted: if this one was given a configuration with which the
@@ -465,6 +363,10 @@ Problems find_problems(const MonitorFacts& facts, const Asked& asked, Walks& wal
     if (is_closed && facts.jetstream.store_fault() == StoreFault::mount_lost) {
       check_state(facts, problems);
     }
+    return problems;
+  }
+  if (facts.context.lame_duck) {
+    problems.push_back({503, "CONNECTION", std::string(health_reasons::lame_duck)});
     return problems;
   }
   // Readiness: shared storage fails on all nodes at once, and core clients need the Service.

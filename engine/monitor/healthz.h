@@ -21,8 +21,6 @@ namespace rubus {
 // Longer than any read of a disk that still works; restarts of clients and full windows do not
 // count.
 constexpr Duration delivery_patience = seconds(10);
-// Longer than an election, and than a burst keeps the slowest replica behind.
-constexpr Duration replica_patience = seconds(5);
 // For who asks with js-caught-up-only, a question of our own, whether the next server may be
 // restarted: so long after the start, and after this one has read its streams, the others should
 // have been found, and so long at most it says that it is still catching up, or turned away.

@@ -16,6 +16,14 @@ namespace rubus {
 
 namespace {
 
+std::uint64_t unserved_streams(const StreamTable& table) {
+  std::uint64_t count = table.lost().size();
+  for (const auto& [name, streams] : table.accounts()) {
+    count += table.is_unreachable(*streams) ? streams->by_name.size() : 0;
+  }
+  return count;
+}
+
 // Gauges that share their labels.
 class Samples {
  public:
@@ -261,10 +269,10 @@ void JetStreamMetrics::add_server(MetricsText& metrics, const MonitorFacts& fact
   metrics.add("rubus_jetstream_disk_full", MetricKind::gauge,
               "1 if the disk is full and publishes are refused.", labels,
               std::uint64_t{store.is_disk_full ? 1U : 0U});
-  metrics.add("rubus_jetstream_lost_streams", MetricKind::gauge,
-              "Streams that could not be recovered from disk or from other replicas.", labels,
-              std::uint64_t{facts.jetstream.streams().lost().size()} +
-                  streams_without_majority(facts.jetstream));
+  metrics.add(
+      "rubus_jetstream_lost_streams", MetricKind::gauge,
+      "Streams that could not be recovered, or whose account has no JetStream.", labels,
+      unserved_streams(facts.jetstream.streams()) + streams_without_majority(facts.jetstream));
   metrics.add("rubus_jetstream_under_replicated_streams", MetricKind::gauge,
               "Streams that are assigned to fewer servers than configured.", labels,
               under_replicated_streams(facts.jetstream));

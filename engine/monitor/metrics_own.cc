@@ -164,7 +164,7 @@ void add_own_metrics(MetricsText& metrics, const MonitorFacts& facts, std::strin
     add_shard(metrics, server_id, other->shard, other->counters);
   }
   for (const auto& [name, account] : facts.accounts.all()) {
-    if (account->interest() == nullptr) {
+    if (account->interest() == nullptr || !is_configured(facts.accounts, name)) {
       continue;
     }
     const std::array<MetricLabel, 2> labels = {{{"account", name}, {"server_id", server_id}}};

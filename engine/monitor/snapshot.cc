@@ -1,5 +1,6 @@
 #include "engine/monitor/snapshot.h"
 
+#include "engine/accounts/account_exports.h"
 #include "engine/monitor/jsz.h"
 #include "engine/monitor/query.h"
 #include "engine/routing/subscription_record.h"
@@ -41,7 +42,9 @@ std::vector<AccountRecord> own_accounts(const MonitorFacts& facts) {
   std::vector<AccountRecord> records;
   records.reserve(facts.accounts.all().size());
   for (const auto& [name, account] : facts.accounts.all()) {
-    records.push_back(record_of(*account, is_first_shard));
+    if (is_configured(facts.accounts, name)) {
+      records.push_back(record_of(*account, is_first_shard));
+    }
   }
   // Neighbours often have the same account.
   const Account* last = nullptr;
@@ -160,6 +163,11 @@ Counters all_counters(const MonitorFacts& facts) {
     sum.add(other->counters);
   }
   return sum;
+}
+
+bool is_configured(const Accounts& accounts, std::string_view name) {
+  return accounts.step.options->authorization.operators.is_enabled() ||
+         find_account_options(accounts.effective(), name) != nullptr;
 }
 
 std::vector<AccountRecord> all_accounts(const MonitorFacts& facts) {

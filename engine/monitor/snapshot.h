@@ -27,6 +27,9 @@ Counters all_counters(const MonitorFacts& facts);
 // The accounts of all shards together, by name.
 std::vector<AccountRecord> all_accounts(const MonitorFacts& facts);
 
+// The table also keeps the accounts that a reload has removed, or that only a peer has.
+bool is_configured(const Accounts& accounts, std::string_view name);
+
 // What varz, subsz and statsz call subscriptions: of all accounts.
 std::uint64_t all_subscriptions(const MonitorFacts& facts);
 

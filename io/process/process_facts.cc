@@ -68,13 +68,14 @@ ProcessFacts ProcessFactsReader::read() {
   const Instant now = now_monotonic();
   const std::int64_t cpu = cpu_nanoseconds_so_far();
   const std::int64_t elapsed = now.nanoseconds - read_at_.nanoseconds;
-  if (elapsed > 0) {
+  if (elapsed >= seconds(1).nanoseconds) {
     // Hundredths of a percent, without overflow for centuries of CPU time.
-    facts.cpu_percent_hundredths =
+    cpu_percent_hundredths_ =
         static_cast<std::uint64_t>((cpu - cpu_nanoseconds_) / (elapsed / 10'000 + 1));
+    read_at_ = now;
+    cpu_nanoseconds_ = cpu;
   }
-  read_at_ = now;
-  cpu_nanoseconds_ = cpu;
+  facts.cpu_percent_hundredths = cpu_percent_hundredths_;
   return facts;
 }
 

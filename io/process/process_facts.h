@@ -11,13 +11,13 @@ namespace rubus::io {
 class ProcessFactsReader {
  public:
   ProcessFactsReader();
-  // CPU use is that since the previous call; the first call covers the time since the reader
-  // was made.
+  // CPU use is that between two calls at least a second apart, and 0 until then.
   ProcessFacts read();
 
  private:
   Instant read_at_{};
   std::int64_t cpu_nanoseconds_ = 0;
+  std::uint64_t cpu_percent_hundredths_ = 0;
 };
 
 // What this process may use: the machine's memory, or less where its control group says so.

@@ -192,6 +192,14 @@ class LameDuck(ProcessCase):
         client.send("SUB still 1\r\nPUB still 2\r\nok\r\n")
         self.assertEqual(client.flush(), ["MSG still 1 2", "ok"])
 
+    def test_the_server_is_not_ready_once_it_refuses_clients(self):
+        server, _ = self.start_with(LAME_DUCK.replace('"1s"', '"20s"'), "-m", sp.free_port())
+        self.assertEqual(self.connect(server).flush(), [])
+        server.signal(signal.SIGUSR2)
+        server.wait_for("Entering lame duck mode")
+        for path in ("/healthz", "/healthz?js-enabled-only=true"):
+            sp.wait_until(lambda path=path: server.get(path)[0] >= 500, f"{path} to fail")
+
     def test_a_client_of_protocol_0_is_told_nothing(self):
         server, _ = self.start_with(LAME_DUCK)
         client = self.connect(server, {"protocol": 0})

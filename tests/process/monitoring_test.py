@@ -13,6 +13,7 @@ import json
 import os
 import ssl
 import sys
+import time
 
 import certificates
 import process_case
@@ -277,6 +278,12 @@ class Numbers(Monitored):
         for key in ("start", "now", "config_load_time"):
             self.assertRegex(varz[key], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z$")
         self.assertRegex(varz["uptime"], r"^\d+s$")
+
+    def test_varz_keeps_its_cpu_figure_through_a_burst_of_requests(self):
+        server = self.start_monitored()
+        begin = time.monotonic()
+        figures = {server.get_json("/varz")["cpu"] for _ in range(50)}
+        self.assertLessEqual(len(figures), 3 + time.monotonic() - begin)
 
     def test_connz_tells_what_a_client_sent_and_got(self):
         self.start_monitored()

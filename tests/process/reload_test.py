@@ -16,6 +16,9 @@ TWO_USERS = """authorization { users: [
   { user: bob, password: b, permissions: { subscribe: [%s] } }
 ] }
 """
+HASHES_OF_A = ("$2a$04$abcdefghijklmnopqrstuuMFdJu9yVgmagVAIC24fOZkaFqd3s9JC",
+               "$2a$04$bbcdefghijklmnopqrstuuJMwavDzX2mViUYAkanznpErJ60/SOb6")
+HASH_OF_OTHER = "$2a$04$abcdefghijklmnopqrstuu0HtfOlPbTiymk5tcV.3TsFPDd3SYZqu"
 
 
 class Reload(ProcessCase):
@@ -57,6 +60,50 @@ class Reload(ProcessCase):
         self.assertEqual(bob.flush(), [], "bob is not concerned")
         again = self.connect(server, {"user": "alice", "pass": "other"})
         self.assertEqual(again.flush(), [])
+
+    def test_a_new_hash_closes_only_clients_whose_secret_no_longer_matches(self):
+        password = {"user": "alice", "pass": "a"}
+        logins = {'users: [{ user: alice, password: "%s" }]': password,
+                  'token: "%s"': {"auth_token": "a"}}
+        if "rubus" in os.path.basename(process_case.BINARY):  # nats-server closes a single user
+            logins['user: alice, password: "%s"'] = password
+        for block, login in logins.items():
+            with self.subTest(block):
+                configuration = f"authorization {{ {block} }}\n"
+                server, file = self.start_with(configuration % "a")
+                client = self.connect(server, login)
+                self.assertEqual(client.flush(), [])
+                for secret in (*HASHES_OF_A, "a", HASHES_OF_A[0]):
+                    self.assertTrue(self.reload(server, file, configuration % secret))
+                    self.assertEqual(self.connect(server, login).flush(), [])
+                    self.assertEqual(client.flush(), [])
+                self.assertTrue(self.reload(server, file, configuration % HASH_OF_OTHER))
+                self.assertEqual(client.line_but_ping(), "-ERR 'Authorization Violation'")
+                self.assertTrue(client.is_closed())
+
+    def test_monitoring_forgets_a_removed_account(self):
+        accounts = "accounts { A { users: [{ user: a, password: a }] }, %s {} }\n"
+        server, file = self.start_with(accounts % "OLD", "-m", sp.free_port())
+        self.assertTrue(self.reload(server, file, accounts % "NEW"), self.verdict)
+        self.assertEqual(sorted(server.get_json("/accountz")["accounts"]),
+                         ["$G", "$SYS", "A", "NEW"])
+        self.assertEqual(server.get("/accountz?acc=OLD")[0], 400)
+
+    def test_streams_of_an_account_without_jetstream_make_the_server_unhealthy(self):
+        accounts = (f'jetstream {{ store_dir: "{self.workspace.file("store")}" }}\n'
+                    "accounts { A { %s users: [{ user: a, password: a }] } }\n")
+        server, file = self.start_with(accounts % "jetstream: enabled,", "-m", sp.free_port())
+        client = self.connect(server, {"user": "a", "pass": "a"})
+        sp.wait_until(lambda: server.get("/healthz")[0] == 200, "a healthy server")
+        created = client.replies("$JS.API.STREAM.CREATE.S", '{"name":"S"}')[0]
+        self.assertNotIn(b"error", created.payload)
+        self.assertTrue(self.reload(server, file, accounts % ""), self.verdict)
+        sp.wait_until(lambda: server.get("/healthz")[0] == 503, "an unhealthy server")
+        self.assertEqual(server.get("/healthz?js-enabled-only=true")[0], 200)
+        if "rubus" in os.path.basename(process_case.BINARY):
+            self.assertRegex(server.get("/metrics")[2], r"rubus_jetstream_lost_streams\S* 1\n")
+        self.assertTrue(self.reload(server, file, accounts % "jetstream: enabled,"), self.verdict)
+        sp.wait_until(lambda: server.get("/healthz")[0] == 200, "a healthy server")
 
     def test_a_removed_user_is_closed_without_an_error(self):
         server, file = self.start_with(TWO_USERS % '">"')

@@ -88,7 +88,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.server_id }} could not recover {{ $value }} streams; its log says why."
+      summary: "{{ $labels.server_id }} cannot serve {{ $value }} streams; its log says why."
   - alert: NatsReplicasMissing
     expr: max by (job, namespace) (rubus_jetstream_under_replicated_streams{job="$JOB"}) > 0
     for: 10m
