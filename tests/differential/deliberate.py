@@ -130,6 +130,11 @@ PASSING = [
                r"^reply.*ack_floor\.last_active", "TIME",
                lambda c: c.sent(r"API\.CONSUMER\.CREATE") and
                c.after("RESTORE_COMPLETE", "TERMINATED")),
+    Deliberate("Creating a paused consumer again gives the usual reply",
+               r"^reply[^#]*#0\.(cluster\.|config\.num_replicas)",
+               lambda c: 0 if c.path.endswith("num_replicas") else cluster_field(c),
+               lambda c: c.theirs is None and c.sent(r"API\.CONSUMER\.CREATE") and
+               c.our_fields.get(c.message + "paused")),
     Deliberate("A restore's last reply names the stream's cluster", r"^reply[^#]*#0\.cluster\.",
                cluster_field, lambda c: c.theirs is None and c.sent("RESTORE_COMPLETE")),
     Deliberate("A restored stream is announced only when it is complete", r"\.LEADER_ELECTED",
@@ -258,6 +263,8 @@ STREAMS_DIVERGE = [Deliberate(*each, diverges=EVERYTHING) for each in [
     ("A restore works across an import", INFO, modelled,
      lambda c: c.history.imports and c.sent("RESTORE_COMPLETE") and
      "RESTORE_COMPLETE" not in str(c.their_fields)),
+    ("A refused atomic batch stores nothing", STATE + r"|\.seq$", modelled,
+     lambda c: c.after('"discard":"new"', "Batch-Commit") and c.was_refused(10077)),
     ("A restore keeps message IDs", r"\.duplicate$", True,
      lambda c: c.sent("Msg-Id") and c.after("Msg-Id", "RESTORE_COMPLETE")),
     ("A publish is validated alike on one server and three", ERROR, ttl_error,

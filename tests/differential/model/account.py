@@ -96,6 +96,9 @@ class Account:
         self._perform(step.then)
 
     def _restart(self):
+        self.client.prediction.optional = {
+            f"{pull.inbox}#0.Nats-Pending-Messages": str(pull.messages_left)
+            for consumer in self._consumers() for pull in consumer.pulls}
         self.cancel_pulls()
         self.streams = {
             name: stream if stream.config["storage"] == "file" else Stream(stream.config)

@@ -17,15 +17,17 @@ class Prediction:
 
     def __init__(self):
         self.fields, self.complete = {}, set()
+        self.optional = {}  # fields that have this value unless they are absent
 
     def value(self, path):
         default = ABSENT if path.startswith(tuple(self.complete)) else UNKNOWN
-        return self.fields.get(path, default)
+        return self.fields.get(path, self.optional.get(path, default))
 
     def contradicted_by(self, fields):
         complete = tuple(self.complete)
         extra = [path for path in fields if path not in self.fields and path.startswith(complete)]
         wrong = [path for path, value in self.fields.items() if fields.get(path, ABSENT) != value]
+        wrong += [path for path, value in self.optional.items() if fields.get(path, value) != value]
         return wrong + extra
 
 
