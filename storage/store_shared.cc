@@ -53,6 +53,7 @@ void Store::carry_out(const AdoptMessage& wish, const StoreWishes& /*all*/, Even
   record.log = wish.log.value;
   record.sequence = wish.sequence;
   scribe_.append_message(log, record, wish.bytes.view());
+  cleaner_.note_change();  // a snapshot of small messages fits only if it is packed as it arrives
 }
 
 }  // namespace rubus

@@ -71,11 +71,23 @@ void mixed_lifetimes(TaskWorld& world) {
   verify_retained(world, "A");
 }
 
+// A follower that was away gets one record per message, which fit its disk only once packed.
 void tiny_messages(TaskWorld& world) {
   const std::size_t size = 16 + world.random().below(80);
   world.create_stream("A");
+  Node* absent = nullptr;
+  if (world.nodes().size() > 1 && one_in(world, 2)) {
+    absent = &world.nodes()[(world.leader_of("A") + 1) % 3];
+    world.wait(seconds(1));
+    absent->end(false);
+    world.wait(seconds(3));
+  }
   store_all(world, world.store_bytes() - 200, [&] { return Publish{"A.x", size}; });
   world.verify("A");
+  if (absent != nullptr) {
+    absent->start_later(0);
+    verify_on(world, absent->number(), "A");
+  }
 }
 
 // In one stream, few large messages are replaced and many small ones stay.
