@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
@@ -41,6 +42,14 @@ ClientConnection::~ClientConnection() {
 
 void ClientConnection::on_write_timer() {
   if (wire_.on_write_timer() == WriteVerdict::fine) {
+    return;
+  }
+  // The socket of a nats-server takes about this much before it blocks. See ADR 140.
+  const std::int64_t tolerated_bytes =
+      std::min<std::int64_t>(4 << 20, context_.step.options->limits.max_pending / 16);
+  if (protocol_ == ClientProtocol::nats && !is_closing_ && !context_.step.memory.is_loaded() &&
+      std::cmp_less(outbound().size(), tolerated_bytes)) {
+    wire_.arm(TimerKind::write_deadline, std::max(wire_.write_deadline, seconds(1)));
     return;
   }
   count_slow();

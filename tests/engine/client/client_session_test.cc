@@ -167,13 +167,36 @@ TEST(ClientSession, bytes_sent_reported_behind_the_close_of_a_slow_consumer_harm
   EXPECT_EQ(shard.send(publisher, "PING\r\n"), "PONG\r\n");
 }
 
+// More than the backlog that the write deadline tolerates.
+std::string large_messages() {
+  std::string text;
+  for (int count = 0; count < 5; ++count) {
+    text += "PUB foo 1000000\r\n" + std::string(1'000'000, 'x') + "\r\n";
+  }
+  return text;
+}
+
+TEST(ClientSession, a_busy_reader_keeps_what_a_socket_of_nats_server_would_hold) {
+  ShardHarness shard;
+  const int busy = shard.connect();
+  shard.send(busy, "SUB foo 1\r\n");
+  shard.stop_reading(busy);
+  const int publisher = shard.connect();
+  shard.send(publisher, "PUB foo 1000000\r\n" + std::string(1'000'000, 'x') + "\r\n");
+  shard.advance(seconds(60));
+  EXPECT_FALSE(shard.is_closed(busy));
+  shard.send(publisher, large_messages());
+  shard.advance(seconds(11));
+  EXPECT_TRUE(shard.is_closed(busy));
+}
+
 TEST(ClientSession, a_reader_that_makes_no_progress_is_closed_at_the_write_deadline) {
   ShardHarness shard;
   const int slow = shard.connect();
   shard.send(slow, "SUB foo 1\r\n");
   shard.stop_reading(slow);
   const int publisher = shard.connect();
-  shard.send(publisher, "PUB foo 2\r\nhi\r\n");
+  shard.send(publisher, large_messages());
   shard.advance(milliseconds(9'900));
   EXPECT_FALSE(shard.is_closed(slow));
   shard.advance(milliseconds(200));
@@ -188,7 +211,7 @@ TEST(ClientSession, a_message_just_before_an_old_deadline_has_the_whole_deadline
   shard.send(publisher, "PUB foo 2\r\nhi\r\n");
   shard.advance(milliseconds(9'999));
   shard.stop_reading(reader);
-  shard.send(publisher, "PUB foo 2\r\nhi\r\n");
+  shard.send(publisher, large_messages());
   shard.advance(seconds(9));
   EXPECT_FALSE(shard.is_closed(reader));
   shard.advance(seconds(2));
