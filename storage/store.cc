@@ -262,12 +262,21 @@ void Store::perform(StoreWishes& wishes, Events& events) {
 }
 
 void Store::report_backlog(Events& events) {
-  const bool is_high =
-      !journal_.is_full() &&
-      journal_.unwritten_bytes() > settings_.backlog_bytes_max / (is_backlog_high_ ? 2 : 1);
-  if (is_high) {
+  // What waits must fit the free margin of a small volume.
+  constexpr std::uint64_t snapshot_piece_bytes = std::uint64_t{1} << 20U;
+  const std::uint64_t limit =
+      settings_.max_file_bytes == 0
+          ? settings_.backlog_bytes_max
+          : std::min(settings_.backlog_bytes_max,
+                     std::max(snapshot_piece_bytes, settings_.max_file_bytes / 32));
+  const bool is_unwritten =
+      !journal_.is_full() && journal_.unwritten_bytes() > limit / (is_backlog_high_ ? 2 : 1);
+  if (is_unwritten) {
     journal_.hurry();
   }
+  // Near the margin, a snapshot waits for compaction as acknowledgements do.
+  const bool is_high = is_unwritten || (cleaner_.is_working() && !journal_.is_full() &&
+                                        space_.pressure().divisor >= SpacePressure::highest / 2);
   if (std::exchange(is_backlog_high_, is_high) != is_high) {
     events.emplace_back(BacklogChanged{is_high});
   }
