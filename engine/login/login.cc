@@ -30,6 +30,10 @@ void fill_from_cookies(const TransportFacts& transport, Credentials& given) {
   fill(given.token, transport.cookie_token);
 }
 
+bool speaks_mqtt(ConnectionType type) {
+  return type == ConnectionType::mqtt || type == ConnectionType::mqtt_websocket;
+}
+
 std::int64_t lower_limit(std::int64_t a, std::int64_t b) {
   return a < 0 || b < 0 ? std::max(a, b) : std::min(a, b);
 }
@@ -120,8 +124,7 @@ LoginStatus Login::begin(LoginRequest request) {
   if (!authorization().operators.is_enabled() || !attempt_->request.has_connect) {
     return conclude(check_configured());
   }
-  const bool is_mqtt = type_ == ConnectionType::mqtt || type_ == ConnectionType::mqtt_websocket;
-  attempt_->token = is_mqtt && given.jwt.empty() ? given.password : given.jwt;
+  attempt_->token = speaks_mqtt(type_) && given.jwt.empty() ? given.password : given.jwt;
   if (logins_.deferred_.empty() && logins_.take_turn()) {
     return conclude(check_token(attempt_->token));
   }
@@ -537,7 +540,10 @@ void Login::recheck_configured() {
   ConfiguredGrant anonymous;
   GrantReview review = (configured_ == nullptr ? anonymous : *configured_)
                            .review(*logins_.rules(type_, mqtt_listener_), type_);
-  if (review.check.has_value()) {
+  if (review.check.has_value() && speaks_mqtt(type_)) {
+    // The session applies a new ACL at once, which a revoked password must not gain.
+    review.end = LoginEnd{"Authorization Violation"};
+  } else if (review.check.has_value()) {
     logins_.tracked_[connection_] = this;
     if (!logins_.review(*std::move(review.check), connection_)) {
       review.end = unchecked_secret;

@@ -91,6 +91,16 @@ TEST(MqttSession, input_waits_for_a_slow_password_check) {
   }
 }
 
+TEST(MqttSession, a_new_hash_ends_the_connection_before_it_gains_a_right) {
+  Options options = broker_options();
+  add_user(options, "a");
+  Broker broker(options);
+  const int client = broker.join("a");
+  options.authorization.users[0].password = "$2a$11$" + std::string(53, 'a');
+  broker.reload(options);
+  EXPECT_EQ(broker.disconnect_code(client), 0x87);
+}
+
 TEST(MqttSession, an_open_server_waits_thirty_seconds_for_connect) {
   Broker broker;
   const int client = broker.open_peer(ConnectionKind::mqtt, {});
