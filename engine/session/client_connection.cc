@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <utility>
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
@@ -44,11 +43,13 @@ void ClientConnection::on_write_timer() {
   if (wire_.on_write_timer() == WriteVerdict::fine) {
     return;
   }
-  // The socket of a nats-server takes about this much before it blocks. See ADR 140.
-  const std::int64_t tolerated_bytes =
-      std::min<std::int64_t>(4 << 20, context_.step.options->limits.max_pending / 16);
+  // The socket of a nats-server takes about 4 MiB before it blocks. But from half a window on,
+  // the reader holds up the consumers that deliver to it. See ADR 140.
+  const auto max_pending = static_cast<std::uint64_t>(context_.step.options->limits.max_pending);
+  const std::uint64_t tolerated_bytes = std::min(
+      {std::uint64_t{4} << 20U, max_pending / 16, context_.step.memory.cap(shares::window) / 2});
   if (protocol_ == ClientProtocol::nats && !is_closing_ && !context_.step.memory.is_loaded() &&
-      std::cmp_less(outbound().size(), tolerated_bytes)) {
+      outbound().size() < tolerated_bytes) {
     wire_.arm(TimerKind::write_deadline, std::max(wire_.write_deadline, seconds(1)));
     return;
   }

@@ -190,6 +190,18 @@ TEST(ClientSession, a_busy_reader_keeps_what_a_socket_of_nats_server_would_hold)
   EXPECT_TRUE(shard.is_closed(busy));
 }
 
+TEST(ClientSession, a_reader_that_would_hold_up_a_consumer_has_only_the_write_deadline) {
+  Options options = ShardHarness::default_options();
+  options.memory_budget = 64 << 20;
+  ShardHarness shard(options);
+  const int slow = shard.connect();
+  shard.send(slow, "SUB foo 1\r\n");
+  shard.stop_reading(slow);
+  shard.send(shard.connect(), "PUB foo 600000\r\n" + std::string(600'000, 'x') + "\r\n");
+  shard.advance(seconds(11));
+  EXPECT_TRUE(shard.is_closed(slow));
+}
+
 TEST(ClientSession, a_reader_that_makes_no_progress_is_closed_at_the_write_deadline) {
   ShardHarness shard;
   const int slow = shard.connect();
