@@ -838,8 +838,8 @@ spec:
         severity: critical
     - alert: NatsStreamsLost
       annotations:
-        summary: '{{ $labels.server_id }} cannot serve {{ $value }} streams;
-          its log says why.'
+        summary: '{{ $labels.server_id }} cannot serve {{ $value }} streams; its log
+          says why.'
       expr: rubus_jetstream_lost_streams{job="messaging/nats"} > 0
       labels:
         severity: critical
