@@ -6,9 +6,9 @@
 #include "engine/jetstream/host/stream_label.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/monitor/document_writer.h"
-#include "engine/monitor/health_reasons.h"
+#include "engine/monitor/health/health_reasons.h"
+#include "engine/monitor/health/replica_health.h"
 #include "engine/monitor/meta_group.h"
-#include "engine/monitor/replica_health.h"
 #include "engine/monitor/stream_walk.h"
 #include "engine/observer/observer.h"
 

@@ -74,12 +74,13 @@ class References(unittest.TestCase):
                          first_column(section("docs/metrics.md", "Rubus metrics")), "metrics.md")
 
     def test_the_health_reasons_are_those_in_the_code(self):
-        self.assert_same(re.findall(r'=\s*"(.+)";', sources("engine/monitor/health_reasons.h")),
+        reasons = sources("engine/monitor/health/health_reasons.h")
+        self.assert_same(re.findall(r'=\s*"(.+)";', reasons),
                          first_column(section("docs/monitoring.md", "Health reasons")),
                          "monitoring.md")
 
     def test_no_health_error_bypasses_the_list_of_reasons(self):
-        text = sources("engine/monitor/*.cc")
+        text = sources("engine/monitor/*.cc") + sources("engine/monitor/health/*.cc")
         errors = re.findall(r'\{503,\s*"\w+",(.*?)\}\);', text, re.S)
         self.assertTrue(errors)
         # An error names its reason directly, or through a function that does, or its result.

@@ -1,10 +1,10 @@
-#include "engine/monitor/replica_health.h"
+#include "engine/monitor/health/replica_health.h"
 
 #include <algorithm>
 
 #include "engine/base/text_number.h"
 #include "engine/meta/lost_quorum.h"
-#include "engine/monitor/health_reasons.h"
+#include "engine/monitor/health/health_reasons.h"
 #include "engine/monitor/meta_group.h"
 
 namespace rubus {
