@@ -71,23 +71,24 @@ void mixed_lifetimes(TaskWorld& world) {
   verify_retained(world, "A");
 }
 
-// A follower that was away gets one record per message, which fit its disk only once packed.
 void tiny_messages(TaskWorld& world) {
   const std::size_t size = 16 + world.random().below(80);
   world.create_stream("A");
-  Node* absent = nullptr;
-  if (world.nodes().size() > 1 && one_in(world, 2)) {
-    absent = &world.nodes()[(world.leader_of("A") + 1) % 3];
-    world.wait(seconds(1));
-    absent->end(false);
-    world.wait(seconds(3));
-  }
   store_all(world, world.store_bytes() - 200, [&] { return Publish{"A.x", size}; });
   world.verify("A");
-  if (absent != nullptr) {
-    absent->start_later(0);
-    verify_on(world, absent->number(), "A");
-  }
+}
+
+// A follower that was away gets one record per message, which fit its disk only once packed.
+void snapshot_of_tiny_messages(TaskWorld& world) {
+  const std::size_t size = 16 + world.random().below(80);
+  world.create_stream("A");
+  Node& absent = world.nodes()[(world.leader_of("A") + 1) % 3];
+  world.wait(seconds(1));
+  absent.end(false);
+  world.wait(seconds(3));
+  store_all(world, world.store_bytes() - 200, [&] { return Publish{"A.x", size}; });
+  absent.start_later(0);
+  verify_on(world, absent.number(), "A");
 }
 
 // In one stream, few large messages are replaced and many small ones stay.
@@ -270,6 +271,7 @@ std::vector<Task> space_tasks() {
       {.name = "space/mixed_lifetimes", .play = mixed_lifetimes, .nodes = {3, 1}},
       {.name = "space/mixed_sizes", .play = mixed_sizes, .nodes = {3, 1}},
       {.name = "space/tiny_messages", .play = tiny_messages, .nodes = {3, 1}},
+      {.name = "space/packed_snapshot", .play = snapshot_of_tiny_messages, .nodes = {3}},
       {.name = "space/trickle", .play = trickle, .nodes = {1}, .store_mib = 1024},
   };
   for (Task& task : tasks) {
