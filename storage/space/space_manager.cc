@@ -243,14 +243,13 @@ SpacePressure SpaceManager::pressure() const {
 }
 
 // Replacing a superblock costs a network volume more than removing a segment does. But the copies
-// of compaction must not reach the margin while their sources wait.
+// of compaction must not reach the margin while their sources wait, and on a full disk compaction
+// itself waits for each removal.
 std::uint64_t SpaceManager::removal_batch_bytes() const {
-  std::uint64_t bytes = ledger_.segments().file_bytes() / 16;
-  if (!is_full()) {
-    const std::uint64_t capacity = capacity_.bytes();
-    bytes = std::min(bytes, minus_or_zero(available(capacity), margin(capacity)));
-  }
-  return std::max<std::uint64_t>(settings_.segment_bytes / 2, bytes);
+  const std::uint64_t capacity = capacity_.bytes();
+  const std::uint64_t spare = is_full() ? 0 : minus_or_zero(available(capacity), margin(capacity));
+  return std::max<std::uint64_t>(settings_.segment_bytes / 2,
+                                 std::min(spare, ledger_.segments().file_bytes() / 16));
 }
 
 // Grows with the square of the way from two margins to one. Control entries on a full disk pass.
