@@ -330,6 +330,55 @@ void open_sessions_until_refused(TaskWorld& world) {
   outlive_checkpoints(world, [&] { world.verify("A"); });
 }
 
+// The transfer takes longer than the leader can delay a checkpoint, so it starts again.
+void catch_up_under_traffic(TaskWorld& world, std::int64_t link_bytes_per_second,
+                            const std::function<void()>& traffic_of_a_second) {
+  move_leader(world, "A", 0);
+  Node& replica = world.nodes()[2];
+  replica.end(false);
+  replica.lose_files();
+  for (const std::uint32_t other : {0U, 1U}) {
+    world.stage().network.set_rate(other, 2, link_bytes_per_second);
+  }
+  replica.start_later(0);
+  world.eventually(seconds(60), "a replica does not catch up with a busy stream", [&] {
+    const std::uint64_t last = number_in(world.api("STREAM.INFO.A"), "last_seq");
+    traffic_of_a_second();
+    world.wait(milliseconds(750));
+    return number_in(world.monitor(replica, "/jsz?streams=true"), "last_seq") >= last;
+  });
+  require_within_budget(world);
+  wait_for_replicas(world, "A");
+  move_leader(world, "A", 2);
+}
+
+void catch_up_with_a_ring(TaskWorld& world) {
+  const SubjectOf subject = long_subjects("A", 10, 20);
+  world.create_stream("A", R"(,"storage":"memory","max_msgs":3500)");
+  publish_many(world, subject, 3500, 1400);
+  catch_up_under_traffic(world, 600'000, [&] { publish_many(world, subject, 250, 1400); });
+  world.verify("A", number_in(world.api("STREAM.INFO.A"), "first_seq"));
+}
+
+void catch_up_with_a_bucket(TaskWorld& world) {
+  world.create_stream("A", one_per_subject);
+  for (std::uint64_t key = 1000 + world.random().below(200); key > 0; --key) {
+    require(world.publish({{"A.old" + number_text(key), 8000}}).stored == 1, "a key is refused");
+  }
+  catch_up_under_traffic(world, 400'000, [&world] {
+    for (std::uint64_t key = 0; key < 250; ++key) {
+      world.send({long_subjects("A")(key % 20), {}, {}, "x"});
+    }
+  });
+  world.verify("A");
+}
+
+void keep_clients_on_first_node(Scenario& scenario) {
+  for (LinkShape& link : scenario.links) {
+    link.home = 0;
+  }
+}
+
 }  // namespace
 
 // Most tasks count refusals or charged bytes, which random faults would change.
@@ -351,6 +400,14 @@ std::vector<Task> memory_tasks() {
       {.name = "memory/estimates", .play = compare_estimates, .nodes = {1, 3}, .memory_mib = 256},
       {.name = "memory/configurations", .play = create_streams_until_refused, .nodes = {3}},
       {.name = "memory/ttls", .play = store_ttls_until_refused, .nodes = {1, 3}},
+      {.name = "memory/busy_ring",
+       .play = catch_up_with_a_ring,
+       .nodes = {3},
+       .configure = keep_clients_on_first_node},
+      {.name = "memory/busy_bucket",
+       .play = catch_up_with_a_bucket,
+       .nodes = {3},
+       .configure = keep_clients_on_first_node},
       {.name = "memory/mqtt_sessions",
        .play = open_sessions_until_refused,
        .nodes = {1, 3},

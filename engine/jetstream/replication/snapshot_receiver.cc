@@ -25,14 +25,15 @@ void save_drops(const StreamHost& incoming, const RaftGroup& group, StoreWishes&
 }
 
 // What the snapshot lacks was deleted by committed entries. The follower frees that space first,
-// because its disk may not hold the old and the new messages together.
+// because its disk or memory may not hold the old and the new messages together.
 void make_space(std::uint64_t known_until, const StreamHost& incoming, RaftGroup& group,
                 StoreWishes& store) {
   const MessageTable& kept = incoming.stream().messages();
   if (kept.next(known_until + 1) < kept.end()) {
     group.expect_snapshot_messages();
   }
-  if (!group.is_whole() && group.can_store_messages()) {
+  if (!group.is_whole() && group.can_store_messages() &&
+      !is_replicated_memory_log(group.log_id())) {
     return;  // a damaged log stays untouched as long as possible
   }
   drop_all_but(kept, group.log_id(), store);
@@ -116,8 +117,13 @@ std::uint64_t SnapshotReceiver::known_until(GroupId group) const {
 void SnapshotReceiver::on(SnapshotArrived& arrived) {
   Transfer& transfer = transfers_[arrived.group];
   if (arrived.offset == 0) {
-    transfer = {};
+    // Up to the last message written, a later checkpoint has no message that the earlier one
+    // lacked.
+    const bool continues = arrived.at.index >= transfer.at.index;
+    const Transfer earlier = std::exchange(transfer, {});
     transfer.at = arrived.at;
+    transfer.adopted = continues ? earlier.adopted : 0;
+    transfer.unsaved_gaps = earlier.unsaved_gaps;
   }
   bool is_valid = transfer.at == arrived.at && transfer.offset == arrived.offset;
   transfer.offset += arrived.bytes.size();
@@ -216,6 +222,7 @@ bool SnapshotReceiver::build(GroupId group, Transfer& transfer) {
         std::min(transfer.known_until,
                  last_shared(host->stream().messages(), transfer.stream->stream().messages()));
   }
+  transfer.known_until = std::max(transfer.known_until, transfer.adopted);
   make_space(transfer.known_until, *transfer.stream, *groups_.use(group), *context_.step.store);
   tell_known_messages(group, transfer);
   return true;
