@@ -153,8 +153,9 @@ class Consumer:
         kind, _, detail = (body or "+ACK").partition(" ")
         entry, self.active_at = self.pending.get(sequence), self.client.now
         is_tracked = sequence in self.pending | self.dead_letters
+        is_ahead = self.config["ack_policy"] == "all" and sequence > self.delivered[1]
         if kind in ("+ACK", "+TERM") and not is_tracked and (
-                sequence in self.stream.messages and self.needs(sequence)):
+                is_ahead or (sequence in self.stream.messages and self.needs(sequence))):
             return False
         if kind == "-NAK" and entry:
             entry.since, entry.delay = self.client.now, json.loads(detail)["delay"] if detail else 0
@@ -167,7 +168,7 @@ class Consumer:
         elif kind in ("+ACK", "+NXT") and entry and self.config.get("sample_freq") and (
                 self.config["ack_policy"] == "explicit"):
             self.announce("ACK", **named, ack_time=0)
-        if kind in ("+ACK", "+NXT", "+TERM"):
+        if kind in ("+ACK", "+NXT", "+TERM") and not is_ahead:
             self.finish(sequence, consumer_seq)
         return True
 

@@ -437,6 +437,20 @@ TEST_P(Restarts, a_cumulative_ack_covers_earlier_dead_letters) {
   EXPECT_TRUE(holds("S", 1));
 }
 
+TEST_F(Deliveries, a_cumulative_ack_beyond_the_last_delivery_has_no_effect) {
+  stage->add_stream("S", R"(,"retention":"interest")");
+  create("C", R"("durable_name":"C","ack_policy":"all")");
+  fill(4);
+  stage->ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":4})");
+  ASSERT_EQ(messages_in(pull("2")), 2U);
+  for (const std::string_view word : {"+ACK", "+TERM", "+NXT"}) {
+    ack(4, word);
+    EXPECT_TRUE(holds("S", 3)) << word;
+  }
+  ack(2);
+  EXPECT_TRUE(holds("S", 1));
+}
+
 TEST_F(Deliveries, each_of_many_consumers_keeps_its_own_deadline) {
   stage->add_stream("S");
   for (int left = 20; left > 0; --left) {

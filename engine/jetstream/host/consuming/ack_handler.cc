@@ -33,6 +33,12 @@ bool is_overtaken_nak(const Consumer& consumer, const AckSubject& subject) {
          subject.consumer_sequence < current.consumer_sequence;
 }
 
+// Such an ack is for a delivery before a reset, or of an earlier consumer with this name. It says
+// nothing about the messages that are pending now.
+bool is_ahead(const Consumer& consumer, std::uint64_t sequence) {
+  return consumer.config().has_cumulative_acks() && sequence > consumer.delivered().stream;
+}
+
 }  // namespace
 
 void AckHandler::record(const ConsumerEvent& event) {
@@ -103,7 +109,7 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
     message->consumer_sequence = subject.consumer_sequence;
     message->deliveries = subject.deliveries;
   } else if ((ack.kind == AckKind::done || ack.kind == AckKind::terminated) &&
-             (consumer_.deferred().contains(sequence) ||
+             (consumer_.deferred().contains(sequence) || is_ahead(consumer_, sequence) ||
               home_.state().is_outstanding(consumer_, sequence))) {
     return false;
   }
@@ -157,6 +163,9 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
 [[gnu::always_inline]] inline void AckHandler::acknowledge(const AckSubject& subject) {
   if (!config().has_cumulative_acks()) {
     home_.writer().record_ack(consumer_, *subject.sequence);
+    return;
+  }
+  if (is_ahead(consumer_, *subject.sequence)) {
     return;
   }
   const std::uint64_t floor_before = consumer_.ack_floor().stream;
