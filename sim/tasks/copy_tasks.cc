@@ -383,6 +383,63 @@ void drain_a_trickle(TaskWorld& world) {
   require(number_in(info, "messages") <= 20, "copied messages stay in a work queue: " + info);
 }
 
+// ALL refuses the messages of the interest stream S while `is_stalled`.
+std::string copy_config(const std::vector<std::string>& filters, bool is_stalled) {
+  std::string sources;
+  for (const std::string& filter : filters) {
+    sources += R"(,{"name":"S","filter_subject":")" + filter + "\"}";
+  }
+  return std::string(R"({"name":"ALL",)") + (is_stalled ? R"("max_msg_size":1,)" : "") +
+         R"("sources":[)" + sources.substr(1) + "]}";
+}
+
+void regroup_sources(TaskWorld& world) {
+  const std::array<std::vector<std::string>, 3> groupings = {
+      {{"S.>"}, {"S.a.1", "S.b.1"}, {"S.a.1", "S.b.*"}}};
+  const std::uint64_t first = world.random().below(3);
+  world.create_stream("S", R"(,"retention":"interest")");
+  ask_hub(world, "CREATE", copy_config(groupings.at(first), true));
+  world.wait(seconds(2));
+  require(world.publish({{"S.a.1", 100}, {"S.b.1", 100}}).stored == 2, "a publish fails");
+  world.wait(milliseconds(draw(world, 3000)));
+  const std::vector<std::string>& next = groupings.at((first + 1 + world.random().below(2)) % 3);
+  if (one_in(world, 2)) {
+    world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", {});
+  }
+  ask_hub(world, "UPDATE", copy_config(next, false));
+  wait_for_copies(world, 2, seconds(20));
+  world.eventually(seconds(10), "the consumer of a removed source stays", [&] {
+    return number_in(world.api("STREAM.INFO.S"), "consumer_count") == next.size();
+  });
+}
+
+// The server of the only replica is cut off while its stream is deleted and created again.
+void replace_an_absent_copy(TaskWorld& world) {
+  world.create_stream("S", R"(,"retention":"interest")");
+  std::uint32_t absent = 0;
+  std::uint64_t fillers = 0;
+  world.eventually(seconds(60), "the copy is always placed on the client's server", [&] {
+    world.request("$JS.API.STREAM.DELETE.ALL", {});
+    const std::string filler = "F" + number_text(++fillers);  // shifts the placement
+    world.api("STREAM.CREATE." + filler, R"({"name":")" + filler + "\"}");
+    const std::string info = ask_hub(world, "CREATE", copy_config({"S.>"}, true));
+    absent = mentions(info, "node1") ? 1 : mentions(info, "node2") ? 2 : 0;
+    return absent != 0;
+  });
+  world.wait(seconds(2));
+  const Instant end = world.now() + seconds(40);
+  const FaultKind kind = one_in(world, 2) ? FaultKind::partition : FaultKind::freeze;
+  world.inject({kind, {absent}, {}, 40'000'000, 0});
+  world.wait(seconds(12));
+  world.api("STREAM.DELETE.ALL");
+  ask_hub(world, "CREATE", copy_config({"S.>"}, true));
+  world.wait(seconds(3));
+  store_messages(world, "S.a", 10);
+  world.wait(end - world.now() + seconds(15));
+  const std::string info = world.api("STREAM.INFO.S");
+  require(number_in(info, "messages") == 10, "an origin loses what waits for a copy: " + info);
+}
+
 }  // namespace
 
 std::vector<Task> copy_tasks() {
@@ -420,6 +477,11 @@ std::vector<Task> copy_tasks() {
            .configure = prepare_slow_links},
           {.name = "copies/lost_deletion",
            .play = lose_a_deletion,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "copies/regrouped", .play = regroup_sources, .has_random_faults = false},
+          {.name = "copies/successor",
+           .play = replace_an_absent_copy,
            .nodes = {3},
            .has_random_faults = false},
           {.name = "copies/trickle", .play = drain_a_trickle, .has_random_faults = false},

@@ -373,12 +373,6 @@ void catch_up_with_a_bucket(TaskWorld& world) {
   world.verify("A");
 }
 
-void keep_clients_on_first_node(Scenario& scenario) {
-  for (LinkShape& link : scenario.links) {
-    link.home = 0;
-  }
-}
-
 }  // namespace
 
 // Most tasks count refusals or charged bytes, which random faults would change.
@@ -400,14 +394,8 @@ std::vector<Task> memory_tasks() {
       {.name = "memory/estimates", .play = compare_estimates, .nodes = {1, 3}, .memory_mib = 256},
       {.name = "memory/configurations", .play = create_streams_until_refused, .nodes = {3}},
       {.name = "memory/ttls", .play = store_ttls_until_refused, .nodes = {1, 3}},
-      {.name = "memory/busy_ring",
-       .play = catch_up_with_a_ring,
-       .nodes = {3},
-       .configure = keep_clients_on_first_node},
-      {.name = "memory/busy_bucket",
-       .play = catch_up_with_a_bucket,
-       .nodes = {3},
-       .configure = keep_clients_on_first_node},
+      {.name = "memory/busy_ring", .play = catch_up_with_a_ring, .nodes = {3}},
+      {.name = "memory/busy_bucket", .play = catch_up_with_a_bucket, .nodes = {3}},
       {.name = "memory/mqtt_sessions",
        .play = open_sessions_until_refused,
        .nodes = {1, 3},

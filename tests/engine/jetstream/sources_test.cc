@@ -76,6 +76,34 @@ TEST_F(Sources, neither_a_removal_nor_a_new_filter_renames_a_consumer) {
   expect_consumers("");
 }
 
+TEST_F(Sources, edited_sources_get_the_messages_that_waited_for_their_predecessors) {
+  const auto sources = [](const std::vector<std::string>& filters) {
+    std::string list;
+    for (const std::string& filter : filters) {
+      list += R"(,{"name":"S","filter_subject":")" + filter + "\"}";
+    }
+    return R"("sources":[)" + list.substr(1) + "]";
+  };
+  const std::string two = sources({"S.a.1", "S.b.1"});
+  const std::vector<std::pair<std::string, std::string>> edits = {
+      {two, sources({"S.a.1", "S.b.*"})}, {two, sources({"S.>"})}, {sources({"S.>"}), two}};
+  for (const std::string retention : {"interest", "workqueue"}) {
+    for (const auto& [before, after] : edits) {
+      SCOPED_TRACE(testing::Message() << retention << ": " << before << " to " << after);
+      stage->add_stream("S", R"(,"retention":")" + retention + "\"");
+      configure("CREATE", "ALL", R"("max_msg_size":1,)" + before);
+      stage->ask("S.a.1", "waits");
+      stage->ask("S.b.1", "waits");
+      configure("UPDATE", "ALL", after);
+      stage.wait(seconds(8));
+      EXPECT_TRUE(has(api("STREAM.INFO.ALL"), R"("messages":2,)"));
+      EXPECT_EQ(count_of(api("CONSUMER.NAMES.S"), "JS_SRC_"), count_of(after, "filter_subject"));
+      api("STREAM.DELETE.ALL");
+      api("STREAM.DELETE.S");
+    }
+  }
+}
+
 TEST_F(Sources, an_origin_that_turns_to_interest_keeps_what_was_not_copied) {
   stage->add_stream("S");
   configure("CREATE", "ALL", R"("max_msg_size":1,"sources":[{"name":"S"}])");

@@ -176,6 +176,7 @@ void SourceLink::on_response(const OriginResponse& response) {
     is_legacy_ = true;
     request();
   } else if (response.error.has_value()) {
+    was_refused_ = was_refused_ || response.error->code < 500;
     fail(*response.error);
   } else if (source_.has_consumer && !response.acks_by_flow_control) {
     fail(writer_.is_mirror()

@@ -32,6 +32,8 @@ class SourceLink {
   void count_interest() const;
   std::uint64_t lag() const { return pending_ + queue_.size(); }
   bool has_connected() const { return heard_at_.has_value(); }
+  // The origin has created the consumer once, or has refused it for a lasting reason.
+  bool has_outcome() const { return has_connected() || was_refused_; }
   void write_info(JsonWriter& json, std::string_view key) const;
 
   // Does what is due and arms the stream's timer. The stream must be serving.
@@ -79,6 +81,7 @@ class SourceLink {
   State state_ = State::idle;
   bool is_legacy_ = false;
   bool may_be_durable_ = true;
+  bool was_refused_ = false;
   std::string request_subject_;
   std::string deliver_subject_;
   std::optional<OriginResponse> response_;

@@ -1,14 +1,43 @@
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
+#include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/context/short_hash.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/sourcing/consumer_names.h"
 #include "engine/jetstream/host/stream_replica.h"
 
 namespace rubus {
+
+namespace {
+
+bool is_same_origin(const SourceConfig& one, const SourceConfig& other) {
+  return one.name == other.name && one.api_prefix == other.api_prefix;
+}
+
+bool uses_consumer(const SourceLink& link, const SourceConfig& source, const std::string& name) {
+  return is_same_origin(link.source(), source) && link.source().consumer == source.consumer &&
+         link.consumer_name() == name;
+}
+
+// The origins of the stream that has taken the name of a deleted one.
+std::span<const SourceConfig> origins_of_successor(const JetStreamContext& context,
+                                                   StreamReplica& deleted) {
+  if (context.catalogue == nullptr) {
+    return {};
+  }
+  const Catalogue& catalogue = context.catalogue->certain();
+  const GroupId group = catalogue.find(deleted.account().name(), deleted.stream().config().name);
+  if (group == GroupId() || group == deleted.log().group_id()) {
+    return {};
+  }
+  return catalogue.find(group)->config.origins();
+}
+
+}  // namespace
 
 // The same on every leader, so that a durable consumer is found again.
 std::vector<std::string> StreamSources::consumer_names() const {
@@ -32,10 +61,9 @@ void StreamSources::configure() {
   const std::vector<std::string> names = consumer_names();
   for (const SourceConfig& source : config.origins()) {
     const std::string& name = names[links_.size()];
-    const auto same = std::find_if(previous.begin(), previous.end(), [&](const auto& link) {
-      return link->source().name == source.name && link->source().api_prefix == source.api_prefix &&
-             link->source().consumer == source.consumer && link->consumer_name() == name;
-    });
+    const auto has_consumer = [&](const auto& link) { return uses_consumer(*link, source, name); };
+    std::erase_if(removed_, has_consumer);
+    const auto same = std::find_if(previous.begin(), previous.end(), has_consumer);
     const bool is_unchanged = same != previous.end() && (*same)->source() == source;
     links_.push_back(
         is_unchanged ? std::move(*same)
@@ -44,9 +72,16 @@ void StreamSources::configure() {
       previous.erase(same);
     }
   }
-  for (const auto& removed : previous) {
-    removed->delete_consumer();
+  if (!previous.empty()) {  // only the sources of one update wait, which bounds their number
+    for (const auto& link : std::exchange(removed_, {})) {
+      link->delete_consumer();
+    }
   }
+  for (const auto& link : previous) {
+    removed_.push_back(std::make_unique<SourceLink>(context_, replica_, admission_, link->source(),
+                                                    link->consumer_name()));
+  }
+  delete_replaced_consumers();
   if (!config.mirror.has_value() || !config.mirror_direct) {
     direct_.reset();
   } else if (!direct_.has_value()) {
@@ -55,11 +90,25 @@ void StreamSources::configure() {
   replica_.go_on();
 }
 
+// A work queue refuses a new consumer while an old one has the same subjects.
+void StreamSources::delete_replaced_consumers() {
+  std::erase_if(removed_, [this](const auto& removed) {
+    const bool is_needed = std::ranges::any_of(links_, [&removed](const auto& link) {
+      return !link->has_outcome() && is_same_origin(link->source(), removed->source());
+    });
+    if (!is_needed) {
+      removed->delete_consumer();
+    }
+    return !is_needed;
+  });
+}
+
 void StreamSources::run() {
   first_ += admission_.is_open() ? 1 : 0;
   for (std::size_t at = 0; at < links_.size(); ++at) {
     links_[(first_ + at) % links_.size()]->run();
   }
+  delete_replaced_consumers();
   if (direct_.has_value()) {
     constexpr std::uint64_t current_lag_max = 10;
     const SourceLink& link = *links_.front();
@@ -67,9 +116,18 @@ void StreamSources::run() {
   }
 }
 
+// A server that was cut off learns of the deletion late, when a successor may use the same
+// consumers.
 void StreamSources::on_stream_deleted() {
-  for (const auto& link : links_) {
-    link->delete_consumer();
+  const std::span<const SourceConfig> in_use = origins_of_successor(context_, replica_);
+  for (const auto* const links : {&links_, &removed_}) {
+    for (const auto& link : *links) {
+      if (std::ranges::none_of(in_use, [&link](const SourceConfig& source) {
+            return is_same_origin(source, link->source());
+          })) {
+        link->delete_consumer();
+      }
+    }
   }
 }
 

@@ -21,18 +21,24 @@ class StreamSources {
   void run();
   void on_stream_deleted();
   void count_interest() const;
-  std::uint64_t memory_bytes() const { return links_.size() * (sizeof(SourceLink) + 2048); }
+  std::uint64_t memory_bytes() const {
+    return (links_.size() + removed_.size()) * (sizeof(SourceLink) + 2048);
+  }
   // The "mirror" or "sources" member of stream info.
   void write_info(JsonWriter& json) const;
 
  private:
   // In the order of the configuration.
   std::vector<std::string> consumer_names() const;
+  void delete_replaced_consumers();
 
   JetStreamContext& context_;
   StreamReplica& replica_;
   PublishAdmission& admission_;
   std::vector<std::unique_ptr<SourceLink>> links_;  // in the order of the configuration
+  // Idle links of removed sources. Their consumers hold an interest origin's messages until the
+  // other sources of that origin have consumers.
+  std::vector<std::unique_ptr<SourceLink>> removed_;
   std::optional<MirrorDirect> direct_;
   std::size_t first_ = 0;  // rotates, so that one busy source cannot starve the others
 };
