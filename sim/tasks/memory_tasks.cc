@@ -360,6 +360,32 @@ void catch_up_with_a_ring(TaskWorld& world) {
   world.verify("A", number_in(world.api("STREAM.INFO.A"), "first_seq"));
 }
 
+// The follower has dropped the messages that its snapshot lacks when the other servers restart.
+void survive_during_a_transfer(TaskWorld& world) {
+  constexpr std::uint64_t count = 1000;
+  const SubjectOf subject = long_subjects("A", 10, 20);
+  world.create_stream("A", R"(,"storage":"memory","max_msgs":)" + number_text(count));
+  add_consumer(world, "C", R"("ack_policy":"none")");
+  move_leader(world, "A", 0);
+  publish_many(world, subject, count, 1400);
+  wait_for_replicas(world, "A");
+  world.inject({FaultKind::freeze, {2}, {}, 20'000'000, 0});
+  const Instant thawed = world.now() + seconds(20);
+  world.wait(seconds(8));
+  publish_many(world, subject, 5 * count, 1400);
+  world.stage().network.set_rate(0, 2, 100'000);
+  world.wait(thawed - world.now() + milliseconds(6000 + draw(world, 3000)));
+  world.stage().network.set_rate(0, 2, 0);
+  for (const std::uint32_t other : {0U, 1U}) {
+    world.nodes()[other].end(false);
+    world.nodes()[other].start_later(0);
+  }
+  world.wait(seconds(5));
+  store_messages(world, "A.new", 1);
+  require(number_in(world.api("STREAM.INFO.A"), "last_seq") < 2 * count, "the transfer has ended");
+  consume(world, "C", 1, false);
+}
+
 void catch_up_with_a_bucket(TaskWorld& world) {
   world.create_stream("A", one_per_subject);
   for (std::uint64_t key = 1000 + world.random().below(200); key > 0; --key) {
@@ -396,6 +422,7 @@ std::vector<Task> memory_tasks() {
       {.name = "memory/ttls", .play = store_ttls_until_refused, .nodes = {1, 3}},
       {.name = "memory/busy_ring", .play = catch_up_with_a_ring, .nodes = {3}},
       {.name = "memory/busy_bucket", .play = catch_up_with_a_bucket, .nodes = {3}},
+      {.name = "memory/thin_survivor", .play = survive_during_a_transfer, .nodes = {3}},
       {.name = "memory/mqtt_sessions",
        .play = open_sessions_until_refused,
        .nodes = {1, 3},

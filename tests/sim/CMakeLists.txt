@@ -84,7 +84,7 @@ rubus_task_test(deposed_leader leaders/deposed 7..30)
 foreach(task sensors full_bucket full_follower old_keys dead_letters watchers waiting_copies
              unacknowledged many_consumers configurations ttls mqtt_sessions lowered_limit
              estimates absent_replica fair_to_small_users fair_to_live_devices busy_ring
-             busy_bucket)
+             busy_bucket thin_survivor)
   rubus_task_test(memory_${task} memory/${task} 1..2)
 endforeach()
 

@@ -273,6 +273,12 @@ void SnapshotDesk::on_messages(const Way& way, MessagesRead& read) {
         piece_bytes, (bytes.size() + taken * stored_overhead) * piece_cost_max / cost));
   }
   sending.is_last = (read.messages.empty() && read.damaged == 0) || sending.next > sending.last;
+  if (bytes.empty() && !sending.is_last) {
+    // An empty piece does not move the follower's offset, so its reply would ask for no other.
+    sending.read_bytes = 1;
+    make_piece(way, sending);
+    return;
+  }
   sending.piece = Slice::copy_of(context_.step.pool, bytes);
   send(way, sending);
   if (sending.is_last) {
