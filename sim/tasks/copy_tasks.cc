@@ -406,6 +406,9 @@ void regroup_sources(TaskWorld& world) {
   if (one_in(world, 2)) {
     world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", {});
   }
+  if (one_in(world, 2)) {  // the origin has not answered for this update when the next one comes
+    world.ask("$JS.API.STREAM.UPDATE.ALL", copy_config({"S.a.*", "S.*.1"}, true));
+  }
   ask_hub(world, "UPDATE", copy_config(next, false));
   wait_for_copies(world, 2, seconds(20));
   world.eventually(seconds(10), "the consumer of a removed source stays", [&] {

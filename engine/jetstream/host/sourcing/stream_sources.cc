@@ -1,7 +1,7 @@
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 
 #include <algorithm>
-#include <span>
+#include <string_view>
 #include <utility>
 
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
@@ -9,10 +9,14 @@
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/sourcing/consumer_names.h"
 #include "engine/jetstream/host/stream_replica.h"
+#include "engine/text/json_writer.h"
 
 namespace rubus {
 
 namespace {
+
+constexpr std::string_view mirror_prefix = "JS_MIRROR_";
+constexpr std::size_t removed_sources_max = 256;  // further ones lose their consumer at once
 
 bool is_same_origin(const SourceConfig& one, const SourceConfig& other) {
   return one.name == other.name && one.api_prefix == other.api_prefix;
@@ -23,32 +27,36 @@ bool uses_consumer(const SourceLink& link, const SourceConfig& source, const std
          link.consumer_name() == name;
 }
 
-// The origins of the stream that has taken the name of a deleted one.
-std::span<const SourceConfig> origins_of_successor(const JetStreamContext& context,
-                                                   StreamReplica& deleted) {
+// The configuration of the stream that has taken the name of a deleted one, if there is one.
+const StreamConfig* successor_of(const JetStreamContext& context, StreamReplica& deleted) {
   if (context.catalogue == nullptr) {
-    return {};
+    return nullptr;
   }
   const Catalogue& catalogue = context.catalogue->certain();
   const GroupId group = catalogue.find(deleted.account().name(), deleted.stream().config().name);
-  if (group == GroupId() || group == deleted.log().group_id()) {
-    return {};
-  }
-  return catalogue.find(group)->config.origins();
+  const bool is_replaced = group != GroupId() && group != deleted.log().group_id();
+  return is_replaced ? &catalogue.find(group)->config : nullptr;
+}
+
+bool may_share_consumer(const StreamConfig& config, const SourceLink& link) {
+  return config.mirror.has_value() == link.consumer_name().starts_with(mirror_prefix) &&
+         std::ranges::any_of(config.origins(), [&link](const SourceConfig& source) {
+           return is_same_origin(source, link.source());
+         });
 }
 
 }  // namespace
 
 // The same on every leader, so that a durable consumer is found again.
-std::vector<std::string> StreamSources::consumer_names() const {
-  const StreamConfig& config = replica_.stream().config();
+std::vector<std::string> StreamSources::consumer_names(const StreamConfig& config,
+                                                       const SourcePositions& positions) const {
   const std::string& domain = context_.step.options->jetstream.domain;
   const std::string id = short_hash(config.name + " " + replica_.account().name() +
                                     (domain.empty() ? "" : " " + domain));
   if (config.mirror.has_value()) {
-    return {"JS_MIRROR_" + id};
+    return {std::string(mirror_prefix) + id};
   }
-  std::vector<std::string> names = consumer_suffixes(config, replica_.state().source_positions());
+  std::vector<std::string> names = consumer_suffixes(config, positions);
   for (std::string& name : names) {
     name = "JS_SRC_" + short_hash(name.insert(0, id));
   }
@@ -58,7 +66,8 @@ std::vector<std::string> StreamSources::consumer_names() const {
 void StreamSources::configure() {
   const StreamConfig& config = replica_.stream().config();
   std::vector<std::unique_ptr<SourceLink>> previous = std::exchange(links_, {});
-  const std::vector<std::string> names = consumer_names();
+  const std::vector<std::string> names =
+      consumer_names(config, replica_.state().source_positions());
   for (const SourceConfig& source : config.origins()) {
     const std::string& name = names[links_.size()];
     const auto has_consumer = [&](const auto& link) { return uses_consumer(*link, source, name); };
@@ -72,12 +81,11 @@ void StreamSources::configure() {
       previous.erase(same);
     }
   }
-  if (!previous.empty()) {  // only the sources of one update wait, which bounds their number
-    for (const auto& link : std::exchange(removed_, {})) {
-      link->delete_consumer();
-    }
-  }
   for (const auto& link : previous) {
+    if (removed_.size() == removed_sources_max) {
+      link->delete_consumer();
+      continue;
+    }
     removed_.push_back(std::make_unique<SourceLink>(context_, replica_, admission_, link->source(),
                                                     link->consumer_name()));
   }
@@ -119,13 +127,20 @@ void StreamSources::run() {
 // A server that was cut off learns of the deletion late, when a successor may use the same
 // consumers.
 void StreamSources::on_stream_deleted() {
-  const std::span<const SourceConfig> in_use = origins_of_successor(context_, replica_);
+  const StreamConfig* const successor = successor_of(context_, replica_);
+  // After an update of its own, the successor may have other names than these.
+  const std::vector<std::string> default_names =
+      successor == nullptr ? std::vector<std::string>() : consumer_names(*successor, {});
   for (const auto* const links : {&links_, &removed_}) {
     for (const auto& link : *links) {
-      if (std::ranges::none_of(in_use, [&link](const SourceConfig& source) {
-            return is_same_origin(source, link->source());
-          })) {
+      if (successor == nullptr || !may_share_consumer(*successor, *link)) {
         link->delete_consumer();
+      } else if (std::ranges::count(default_names, link->consumer_name()) == 0) {
+        context_.step.log(LogLevel::warning,
+                          "JetStream stream '" + replica_.account().name() + " > " +
+                              successor->name + "' was replaced and may have left the consumer " +
+                              link->consumer_name() + " on '" + link->source().name +
+                              "'; delete that consumer if it is idle");
       }
     }
   }

@@ -8,6 +8,7 @@
 
 #include "engine/jetstream/host/sourcing/mirror_direct.h"
 #include "engine/jetstream/host/sourcing/source_link.h"
+#include "engine/jetstream/host/state/source_positions.h"
 
 namespace rubus {
 
@@ -29,7 +30,8 @@ class StreamSources {
 
  private:
   // In the order of the configuration.
-  std::vector<std::string> consumer_names() const;
+  std::vector<std::string> consumer_names(const StreamConfig& config,
+                                          const SourcePositions& positions) const;
   void delete_replaced_consumers();
 
   JetStreamContext& context_;
