@@ -18,6 +18,16 @@ def import_pods(objects):
             if kind == "Job" and "-import-" in name]
 
 
+def selects(selector, labels):
+    """Whether a Kubernetes label selector matches."""
+    def holds(rule):
+        key, operator = rule["key"], rule["operator"]
+        is_in = labels.get(key) in rule["values"] if "values" in rule else key in labels
+        return is_in == (operator in ("In", "Exists"))
+    return (selector.get("matchLabels", {}).items() <= labels.items()
+            and all(map(holds, selector.get("matchExpressions", []))))
+
+
 class Detection(Release):
     def setUp(self):
         super().setUp()
@@ -71,6 +81,32 @@ class Jobs(unittest.TestCase):
         self.assertNotIn("sesame", str(first))
         self.assertIn({"name": "SERVER_NATS_PASSWORD", "value": "of-b"}, second["env"])
         self.assertIn({"name": "NATS_PASSWORD", "value": "$(SERVER_NATS_PASSWORD)"}, second["env"])
+
+    def test_the_anti_affinity_of_the_servers_repels_servers_but_no_job(self):
+        name, component = "app.kubernetes.io/name", "app.kubernetes.io/component"
+        selectors = [
+            {"matchLabels": {name: "nats", component: "nats"}}, {"matchLabels": {name: "nats"}},
+            {"matchLabels": {"app.kubernetes.io/instance": "nats"}}, {"matchLabels": {"a": "b"}},
+            {"matchExpressions": [{"key": name, "operator": "In", "values": ["nats"]}]},
+            {"matchExpressions": [{"key": component, "operator": "NotIn", "values": ["x"]}]}, {}]
+        required = "requiredDuringSchedulingIgnoredDuringExecution"
+        values = changed(IMPORTING, f"podTemplate.merge.spec.affinity.podAntiAffinity.{required}",
+                         [{"topologyKey": "zone", "labelSelector": each} for each in selectors])
+        objects = chart.render(values | {
+            "global": {"labels": {"a": "b"}}, "backup": {"enabled": True},
+            "apply": {"declarations": {"$G": {"streams": [{"name": "S"}]}}}})
+        jobs = [objects["Pod", "nats-test"]] + [
+            each["spec"].get("jobTemplate", each)["spec"]["template"]
+            for (kind, _), each in objects.items() if kind.endswith("Job")]
+        self.assertEqual({job["metadata"]["labels"][component] for job in jobs},
+                         {"import", "apply", "backup", "password", "test"})
+        server = chart.only(objects, "StatefulSet")["spec"]["template"]
+        terms = server["spec"]["affinity"]["podAntiAffinity"][required]
+        self.assertEqual(terms[0]["labelSelector"], selectors[0])
+        for term in terms:
+            self.assertEqual([pod for pod in [server, *jobs]
+                              if selects(term["labelSelector"], pod["metadata"]["labels"])],
+                             [server], term)
 
     def test_jobs_read_as_the_user_of_nats_server(self):
         for user, path in ((0, "podTemplate.merge.spec.securityContext.fsGroup"),

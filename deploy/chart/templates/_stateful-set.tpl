@@ -26,6 +26,7 @@
 {{- include "rubus.finishServer" $parts -}}
 {{- include "rubus.finishPod" $parts -}}
 {{- include "rubus.projectConfig" $parts -}}
+{{- include "rubus.admitJobs" $pod.spec -}}
 {{- if not (hasKey $pod.spec "topologySpreadConstraints") -}}
   {{- $_ := set $pod.spec "topologySpreadConstraints" (include "rubus.defaultSpread" . | fromYamlArray) -}}
 {{- end -}}

@@ -621,7 +621,7 @@ metadata:
     app.kubernetes.io/name: nats
     app.kubernetes.io/version: VERSION
     helm.sh/chart: nats-VERSION
-  name: nats-password-0ec655
+  name: nats-password-4bd5e3
 spec:
   backoffLimit: 1000
   template:
@@ -632,6 +632,7 @@ spec:
         app.kubernetes.io/component: password
         app.kubernetes.io/instance: nats
         app.kubernetes.io/name: nats
+        rubus/job: password
         sidecar.istio.io/inject: "false"
     spec:
       containers:

@@ -12,6 +12,7 @@
 {{- $spec := mergeOverwrite (include "rubus.jobPod" . | fromJson)
       (dict "restartPolicy" "Never" "automountServiceAccountToken" false "containers" (list $container)) }}
 {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $metadata := dict "annotations" $hook "labels" (dict "rubus/job" "test") }}
 {{- include "rubus.object" (dict "ctx" . "kind" "v1/Pod" "name" (print (include "rubus.fullname" .) "-test")
-      "component" "test" "body" (dict "metadata" (dict "annotations" $hook) "spec" $spec)) }}
+      "component" "test" "body" (dict "metadata" $metadata "spec" $spec)) }}
 {{- end }}
