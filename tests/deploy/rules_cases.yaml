@@ -15,9 +15,9 @@ tests:
   - {series: 'nats_varz_routes{job="messaging/nats", server_id="a"}', values: 2x30}
   - {series: 'nats_varz_slow_consumers{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'nats_healthz_status{job="messaging/nats", server_id="a"}', values: 0x30}
-  - {series: 'nats_server_total_message_bytes{job="messaging/nats", server_id="a"}', values: 0x30}
-  - {series: 'nats_server_max_storage{job="messaging/nats", server_id="a"}', values: 100x30}
-  - {series: 'nats_server_max_memory{job="messaging/nats", server_id="a"}', values: 0x30}
+  - {series: 'nats_varz_jetstream_stats_storage{job="messaging/nats", server_id="a"}', values: 0x30}
+  - {series: 'nats_varz_jetstream_config_max_storage{job="messaging/nats", server_id="a"}', values: 100x30}
+  - {series: 'nats_varz_jetstream_config_max_memory{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'rubus_config_refused{job="messaging/nats", server_id="a"}', values: 0x5 1x8 0x17}
   - {series: 'rubus_jetstream_disk_full{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'rubus_disk_hung_seconds{job="messaging/nats", server_id="a"}', values: 0x30}
@@ -57,6 +57,42 @@ tests:
     - exp_labels: {job: messaging/nats, server_id: a, kind: stream, account: G, stream_name: ORDERS, severity: warning}
       exp_annotations: {summary: "a is short of memory: 100MiB are held by stream G > ORDERS."}
 
+- name: each store is compared with its own limit, if it has one
+  interval: 1m
+  input_series:
+  - series: 'nats_varz_jetstream_stats_storage{job="messaging/nats", server_id="a"}'
+    values: 99x10
+  - series: 'nats_varz_jetstream_config_max_storage{job="messaging/nats", server_id="a"}'
+    values: 100x10
+  - series: 'nats_varz_jetstream_stats_memory{job="messaging/nats", server_id="a"}'
+    values: 0x10
+  - series: 'nats_varz_jetstream_config_max_memory{job="messaging/nats", server_id="a"}'
+    values: 100x10
+  - series: 'nats_varz_jetstream_stats_storage{job="messaging/nats", server_id="b"}'
+    values: 0x10
+  - series: 'nats_varz_jetstream_config_max_storage{job="messaging/nats", server_id="b"}'
+    values: 1000x10
+  - series: 'nats_varz_jetstream_stats_memory{job="messaging/nats", server_id="b"}'
+    values: 9x10
+  - series: 'nats_varz_jetstream_config_max_memory{job="messaging/nats", server_id="b"}'
+    values: 10x10
+  - series: 'nats_varz_jetstream_stats_storage{job="messaging/nats", server_id="c"}'
+    values: 80x10
+  - series: 'nats_varz_jetstream_config_max_storage{job="messaging/nats", server_id="c"}'
+    values: 100x10
+  - series: 'nats_varz_jetstream_stats_memory{job="messaging/nats", server_id="c"}'
+    values: 5x10
+  - series: 'nats_varz_jetstream_config_max_memory{job="messaging/nats", server_id="c"}'
+    values: 0x10
+  alert_rule_test:
+  - alertname: NatsStorageNearlyFull
+    eval_time: 8m
+    exp_alerts:
+    - exp_labels: {job: messaging/nats, server_id: a, store: file, severity: warning}
+      exp_annotations: {summary: a has used more than 85 % of its file store.}
+    - exp_labels: {job: messaging/nats, server_id: b, store: memory, severity: warning}
+      exp_annotations: {summary: b has used more than 85 % of its memory store.}
+
 - name: nobody answers
   interval: 1m
   input_series: []
@@ -91,9 +127,9 @@ tests:
   - {series: 'up{job="messaging/nats", pod="c"}', values: 1x30}
   - {series: 'nats_varz_slow_consumers{job="messaging/nats", server_id="a"}', values: 0x20 1x10}
   - {series: 'nats_healthz_status{job="messaging/nats", server_id="a"}', values: 1x30}
-  - {series: 'nats_server_total_message_bytes{job="messaging/nats", server_id="a"}', values: 90x30}
-  - {series: 'nats_server_max_storage{job="messaging/nats", server_id="a"}', values: 100x30}
-  - {series: 'nats_server_max_memory{job="messaging/nats", server_id="a"}', values: 0x30}
+  - {series: 'nats_varz_jetstream_stats_storage{job="messaging/nats", server_id="a"}', values: 90x30}
+  - {series: 'nats_varz_jetstream_config_max_storage{job="messaging/nats", server_id="a"}', values: 100x30}
+  - {series: 'nats_varz_jetstream_config_max_memory{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'rubus_config_refused{job="messaging/nats", server_id="a"}', values: 1x30}
   - {series: 'rubus_jetstream_disk_full{job="messaging/nats", server_id="a"}', values: 1x30}
   - {series: 'rubus_disk_hung_seconds{job="messaging/nats", server_id="a"}', values: 0x24 3x6}

@@ -59,13 +59,15 @@ groups:
       summary: "{{ $labels.server_id }} refused its new configuration and may not start with it; its log says why."
   - alert: NatsStorageNearlyFull
     expr: |
-      nats_server_total_message_bytes{job="$JOB"}
-      > 0.85 * (nats_server_max_storage{job="$JOB"} + nats_server_max_memory{job="$JOB"})
+      label_replace(nats_varz_jetstream_stats_storage{job="$JOB"}
+        / (nats_varz_jetstream_config_max_storage{job="$JOB"} > 0), "store", "file", "", "") > 0.85
+      or label_replace(nats_varz_jetstream_stats_memory{job="$JOB"}
+        / (nats_varz_jetstream_config_max_memory{job="$JOB"} > 0), "store", "memory", "", "") > 0.85
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.server_id }} has used more than 85 % of its JetStream storage."
+      summary: "{{ $labels.server_id }} has used more than 85 % of its {{ $labels.store }} store."
   - alert: NatsMemoryShort
     # One alert for each user that holds at least a quarter of what the largest does.
     expr: |

@@ -810,11 +810,13 @@ spec:
         severity: warning
     - alert: NatsStorageNearlyFull
       annotations:
-        summary: '{{ $labels.server_id }} has used more than 85 % of its JetStream
-          storage.'
+        summary: '{{ $labels.server_id }} has used more than 85 % of its {{ $labels.store
+          }} store.'
       expr: |
-        nats_server_total_message_bytes{job="messaging/nats"}
-        > 0.85 * (nats_server_max_storage{job="messaging/nats"} + nats_server_max_memory{job="messaging/nats"})
+        label_replace(nats_varz_jetstream_stats_storage{job="messaging/nats"}
+          / (nats_varz_jetstream_config_max_storage{job="messaging/nats"} > 0), "store", "file", "", "") > 0.85
+        or label_replace(nats_varz_jetstream_stats_memory{job="messaging/nats"}
+          / (nats_varz_jetstream_config_max_memory{job="messaging/nats"} > 0), "store", "memory", "", "") > 0.85
       for: 5m
       labels:
         severity: warning
