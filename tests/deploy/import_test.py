@@ -4,6 +4,7 @@
 tests/bramble/migration.py runs the import itself.
 """
 
+import base64
 import unittest
 
 import chart
@@ -11,6 +12,8 @@ from pods import data_of
 from upgrade_test import STREAMS, Release, changed
 
 IMPORTING = changed(STREAMS, "config.jetstream.import.enabled", True)
+VARIABLE = changed(STREAMS, "config.merge.authorization.users",
+                   [{"user": "a", "password": "<< $PW >>"}])
 
 
 def import_pods(objects):
@@ -64,8 +67,42 @@ class Detection(Release):
             self.upgrade_is_refused(changed(STREAMS, "config.merge", merge), words)
         self.assertEqual(self.sets(), ["nats"])
 
+    def test_a_secret_that_only_the_server_can_parse_is_refused_while_nats_server_runs(self):
+        def store(text):
+            data = {"PW": base64.b64encode(text).decode()}
+            self.api.objects.pop(("Secret", "s"), None)
+            self.api.add({"apiVersion": "v1", "kind": "Secret", "data": data,
+                          "metadata": {"name": "s", "namespace": "messaging"}})
+        by_key = changed(VARIABLE, "container.env.PW.valueFrom.secretKeyRef",
+                         {"name": "s", "key": "PW"})
+        whole = changed(VARIABLE, "container.merge.envFrom", [{"secretRef": {"name": "s"}}])
+        for text, values in ((b'"2026-x9"', by_key), (b"$2a$11$hash", by_key), (b"x9\n", whole)):
+            store(text)
+            self.upgrade_is_refused(values, r"import.accounts.\$G: ")
+        self.assertEqual(self.sets(), ["nats"])
+        store(b"pl@in$-x9")
+        self.upgrade(by_key)
+        self.assertIn({"name": "NATS_PASSWORD", "value": "$(PW)"},
+                      import_pods(self.api.objects)[0]["initContainers"][1]["env"])
+
 
 class Jobs(unittest.TestCase):
+    def test_a_password_variable_is_sent_as_the_server_reads_it(self):
+        for path, value, sent in (
+                ("container.env.PW", '"2026-x9"', "2026-x9"),
+                ("container.env.PW", "'$(TEXT)'", "$(TEXT)"),
+                ("container.env.PW", "$(TEXT)", "$(PW)"),
+                ("config.merge.PW", "2026 x9", "2026 x9"),
+                ("config.merge.authorization.PW", "<< 'x9' >>", "x9"),
+                ("config.merge.accounts.PW", {}, "$(PW)"),
+                ("config.merge.PW", "<< $PW >>", "$(PW)")):
+            with self.subTest(value):
+                objects = chart.render(changed(changed(VARIABLE, path, value),
+                                               "config.jetstream.import.enabled", True))
+                given = import_pods(objects)[0]["initContainers"][1]["env"][-2]
+                stored = data_of(objects["Secret", "nats-import"]).get("0-NATS_PASSWORD")
+                self.assertEqual(given.get("value", stored), sent)
+
     def test_each_account_is_imported_with_its_own_login(self):
         values = changed(IMPORTING, "config.merge.accounts", {
             "A": {"jetstream": "enabled", "users": [
