@@ -195,6 +195,29 @@ class Effects(unittest.TestCase):
         """), "StatefulSet")))
 
 
+class Variables(unittest.TestCase):
+    LOGIN = {"authorization": {"users": [{"user": "a", "password": "<< $PW >>"}]}}
+
+    def test_only_a_variable_that_needs_a_restart_reaches_the_pod(self):
+        def pod(**variables):
+            merge = {"PW": "sesame", "A": 5, "B": "<< $A >>", "max_subscriptions": "<< $B >>"}
+            objects = render({"config": {"merge": self.LOGIN | merge | variables}})
+            return only(objects, "StatefulSet")["spec"]["template"]
+        first = pod()
+        self.assertNotIn("sesame", str(first))
+        self.assertEqual(pod(PW="other", debug=True), first)
+        self.assertNotEqual(pod(A=6), first)
+        self.assertNotEqual(pod(max_pending=9999999), first)
+
+    def test_the_environment_beside_an_include_leaves_the_configuration_in_the_pod(self):
+        for server, is_in_pod in (({"env": {"PW": "a"}}, True), ({}, False),
+                                  ({"merge": {"envFrom": [{"secretRef": {"name": "s"}}]}}, True)):
+            objects = render({"config": {"merge": self.LOGIN | {"$include": "../a/b.conf"}},
+                              "container": server})
+            self.assertEqual("port: 4222" in chart.server_config(only(objects, "StatefulSet")),
+                             is_in_pod, server)
+
+
 class Nulls(unittest.TestCase):
     def test_a_null_grants_no_access(self):
         for merge in ("authorization: {token: null}", "authorization: {user: a, password: null}",

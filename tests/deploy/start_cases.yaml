@@ -87,6 +87,29 @@ includes in their order:
   sys: false
   varz: {max_payload: 2097152, ping_max: 7}
 
+variables at the top level:
+  values:
+    config:
+      merge:
+        ALL: {publish: ">", subscribe: ">"}
+        MY_PASSWORD: mine
+        authorization: {users: [{user: me, pass: << $MY_PASSWORD >>, permissions: << $ALL >>}]}
+  clients: *onlyMe
+  sys: true
+
+a variable in an include:
+  values:
+    config: {merge: {$include: v.conf, authorization: {users: [{user: me, pass: << $PW >>}]}}}
+    configMap: {merge: {data: {v.conf: "PW: mine"}}}
+  clients: *onlyMe
+  sys: false
+
+a reloadable directive as a variable:
+  values: {config: {merge: {max_payload: 2097152, max_pending: << $max_payload >>}}}
+  clients: {$G: *anyone}
+  sys: true
+  varz: {max_pending: 2097152}
+
 an included Secret:
   values:
     config: {merge: {authorization: {$include: ../auth/token.conf}}}

@@ -10,11 +10,15 @@
 {{- $live := dict -}}
 {{- $files := dict -}}
 {{- $readAtStart := dict -}}
+{{- $staysWhole := false -}}
 {{- range $key, $value := .rubus.config -}}
   {{- $entry := dict $key $value -}}
   {{- $redacted := include "rubus.redact" (toJson $entry) -}}
   {{- $isLive := has (lower $key) (concat $known.reloaded $known.storedWithUsers) -}}
   {{- $isSecret := or $isLive (and (ne $redacted (toJson $entry)) (not (hasSuffix "$include" $key))) -}}
+  {{- if include "rubus.needsOtherFile" (dict "ctx" $ "key" $key "isSecret" $isSecret "hasIncludes" $hasIncludes) -}}
+    {{- $staysWhole = true -}}
+  {{- end -}}
   {{- if and $isLive (not $hasIncludes) -}}
     {{- $_ := set $live $key $value -}}
   {{- else if $isSecret -}}
@@ -29,13 +33,63 @@
     {{- $_ := merge $readAtStart (fromJson $redacted) -}}
   {{- end -}}
 {{- end -}}
-{{- $_ := set .rubus "secretFiles" (set $files "live.conf" (include "rubus.configText" $live)) -}}
-{{- $annotations := dict "rubus/config" (append $lines "include live.conf\n" | join "")
-      "rubus/read-at-start" (toJson $readAtStart) -}}
+{{- $_ := set $files "live.conf" (include "rubus.configText" $live) -}}
+{{- $text := append $lines "include live.conf\n" | join "" -}}
+{{- if $staysWhole -}}
+  {{- /* Pods of the other layout must read either all of the configuration or a missing file. */ -}}
+  {{- $text = "include whole.conf\n" -}}
+  {{- $files = dict "whole.conf" (include "rubus.configText" .rubus.config) "live.conf" $text -}}
+  {{- $readAtStart = include "rubus.readAtStart" . | fromJson -}}
+{{- end -}}
+{{- $_ := set .rubus "secretFiles" $files -}}
+{{- $annotations := dict "rubus/config" $text "rubus/read-at-start" (toJson $readAtStart) -}}
 {{- if .Values.podTemplate.configChecksumAnnotation -}}
   {{- $_ := set $annotations "checksum/config" (list $files (omit .rubus.configMap "metadata") | toJson | sha256sum) -}}
 {{- end -}}
 {{- $_ := set .rubus "configAnnotations" $annotations -}}
+{{- end }}
+
+{{/* The names of the variables that a value uses, separated by spaces. */}}
+{{- define "rubus.variablesIn" -}}
+{{- range regexFindAll `"<<(\\.|[^"\\])*>>"` (toRawJson .) -1 -}}
+  {{- range regexFindAll `[<\s:=\[,]\$[A-Za-z_][\w-]*` . -1 }}{{ substr 2 -1 . }} {{ end -}}
+{{- end -}}
+{{- end }}
+
+{{/* Not empty if the split would hide a variable from a directive, because an included file sees only
+     its own and the environment's: {ctx, key, isSecret, hasIncludes}. */}}
+{{- define "rubus.needsOtherFile" -}}
+{{- $config := .ctx.rubus.config -}}
+{{- $value := get $config .key -}}
+{{- $pod := include "rubus.podValues" .ctx -}}
+{{- $files := .ctx.rubus.configMap.data | default dict | values | join "\n" -}}
+{{- range include "rubus.variablesIn" $value | splitList " " | compact -}}
+  {{- if and (hasKey $config .) (ne . $.key) -}}
+    {{- if or $.isSecret (has (lower .) $.ctx.rubus.directives.reloaded) }}true{{ end -}}
+  {{- else if not (and $.isSecret $.hasIncludes) -}}
+  {{- else if regexMatch (printf `(?m)(^|[,;])\s*%s[\s:={]` .) $files -}}
+    true
+  {{- else if not (or (contains (quote .) (print $pod (toJson $value))) (contains "envFrom" $pod) (eq . "POD_NAME" "SERVER_NAME" "SYS_PASSWORD")) -}}
+    true
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* What needs a restart, as JSON without credentials. Any variable may hold one, so it is listed
+     only if the remainder uses it. */}}
+{{- define "rubus.readAtStart" -}}
+{{- $all := include "rubus.redact" (toJson .rubus.config) | fromJson -}}
+{{- $variables := include "rubus.variablesIn" .rubus.config | splitList " " -}}
+{{- $kept := dict -}}
+{{- range $key, $value := $all -}}
+  {{- $isVariable := and (has $key $variables) (not (has $key (include "rubus.variablesIn" $value | splitList " "))) -}}
+  {{- if not (or $isVariable (has (lower $key) $.rubus.directives.reloaded)) }}{{ $_ := set $kept $key $value }}{{ end -}}
+{{- end -}}
+{{- /* A variable can use another. */ -}}
+{{- range uniq $variables -}}
+  {{- range include "rubus.variablesIn" $kept | splitList " " }}{{ $_ := merge $kept (pick $all .) }}{{ end -}}
+{{- end -}}
+{{- toJson $kept -}}
 {{- end }}
 
 {{/* JSON without passwords, tokens, nkey seeds and the credentials in URLs. */}}
