@@ -24,6 +24,12 @@ an empty authorization block:
   clients: {refused: [{}, {auth_token: leftover}, {user: anybody, pass: anybody}]}
   sys: true
 
+TLS that a proxy terminates:
+  values: {config: {merge: {tls: {}, allow_non_tls: true}}}
+  clients: {$G: *anyone}
+  sys: true
+  info: {tls_available: true}
+
 accounts without users:
   values: {config: {merge: {accounts: {A: {}}}}}
   clients: {$G: *anyone}

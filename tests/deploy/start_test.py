@@ -50,6 +50,10 @@ class Start(unittest.TestCase):
             varz = json.loads(server.get(8222, "/varz"))
             for key, value in case.get("varz", {}).items():
                 self.assertEqual(varz[key], value)
+            if "info" in case:
+                client = pods.inside(server.namespace, lambda: pods.sp.Client(4222, {}))
+                with contextlib.closing(client):
+                    self.assertLessEqual(case["info"].items(), client.info.items())
             if varz["jetstream"].get("config"):
                 running.wait_nats("stream", "add", "S", "--subjects=s", "--defaults")
 

@@ -291,6 +291,12 @@ class Values(unittest.TestCase):
             with self.subTest(path), self.assertRaisesRegex(Refused, words):
                 self.render_with({tuple(path.split(".")): value})
 
+    def test_tls_needs_a_certificate_unless_a_proxy_terminates_it(self):
+        for config in ({"merge": {"tls": {}}},
+                       {"merge": {"allow_non_tls": True}, "nats": {"tls": {"enabled": True}}}):
+            with self.subTest(config), self.assertRaisesRegex(Refused, "nats.tls.secretName"):
+                template({"config": config})
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -199,7 +199,9 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
 {{- include "rubus.checkSupported" (dict "pattern" $pattern "path" "" "value" $config) -}}
 {{- include "rubus.checkNulls" (dict "path" "" "value" $config "hasUsers" (regexMatch `(?i)"users":\[?[{"]|(\$include|"accounts)":"` (toJson (pick $config "accounts" "authorization")) | and (not $config.no_auth_user))) -}}
 {{- range $name, $block := set (pick $config "cluster" "leafnodes" "websocket" "mqtt") "nats" $config -}}
-  {{- if and (kindIs "map" $block) (kindIs "map" $block.tls) (not (regexMatch `"cert|\$include` (toJson $block.tls))) -}}
+  {{- /* Behind a proxy that terminates TLS, the client port announces TLS without a certificate. */ -}}
+  {{- $isProxied := and (eq $name "nats") $config.allow_non_tls (not $.Values.config.nats.tls.enabled) -}}
+  {{- if and (not $isProxied) (kindIs "map" $block) (kindIs "map" $block.tls) (not (regexMatch `"cert|\$include` (toJson $block.tls))) -}}
     {{- fail (printf "config.%s.tls.secretName: required with TLS; name the Secret that holds the certificate" $name) -}}
   {{- end -}}
 {{- end -}}
