@@ -67,6 +67,27 @@ class Detection(Release):
             self.upgrade_is_refused(changed(STREAMS, "config.merge", merge), words)
         self.assertEqual(self.sets(), ["nats"])
 
+    def test_streams_on_a_volume_of_the_values_are_not_left_behind_unasked(self):
+        values = changed(STREAMS, "config.jetstream.fileStore.pvc.enabled", False)
+        mount = {"name": "own", "mountPath": "/data"}
+        values["container"] = {"patch": [{"op": "add", "path": "/volumeMounts/-", "value": mount}]}
+
+        def with_volume(**source):
+            return changed(values, "podTemplate.patch", [
+                {"op": "add", "path": "/spec/volumes/-", "value": {"name": "own", **source}}])
+        old = self.api.objects["StatefulSet", "nats"]["spec"]
+        old["volumeClaimTemplates"][0]["metadata"]["name"] = "own"
+        templated = changed(values, "statefulSet.merge.spec.volumeClaimTemplates",
+                            old["volumeClaimTemplates"])
+        for each in (templated, with_volume(persistentVolumeClaim={"claimName": "mine"})):
+            self.upgrade_is_refused(each, "without the streams on volume own")
+            self.assertIn("imports no streams from volume own", chart.template(each))
+        self.assertEqual(self.sets(), ["nats"])
+        for each in (STREAMS, with_volume(emptyDir={})):
+            self.assertNotIn("imports no streams", chart.template(each))
+        self.upgrade(changed(templated, "config.jetstream.import.enabled", False))
+        self.upgrade(templated)
+
     def test_a_secret_that_only_the_server_can_parse_is_refused_while_nats_server_runs(self):
         def store(text):
             data = {"PW": base64.b64encode(text).decode()}
