@@ -7,8 +7,8 @@ what the server of this build says once it has a stream, a consumer and a neighb
 """
 
 import os
+import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -21,10 +21,17 @@ import pods
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 DASHBOARD = os.path.join(chart.CHART, "files", "dashboard.json")
+JOB = 'job="messaging/nats"'
 
 
 def rules():
     return chart.render(chart.USER_VALUES)["PrometheusRule", "nats"]["spec"]
+
+
+def with_monitor(**settings):
+    values = yaml.safe_load(chart.USER_VALUES)
+    values["promExporter"]["podMonitor"] |= settings
+    return chart.render(values)
 
 
 def names_in(expressions):
@@ -34,15 +41,37 @@ def names_in(expressions):
 
 
 class Rules(unittest.TestCase):
-    def test_each_alert_speaks_when_it_must_and_none_over_idle_servers(self):
+    def play(self, spec, labels=JOB):
+        """Runs the cases on series that have these labels in place of the default job."""
+        cases = pathlib.Path(HERE, "rules_cases.yaml").read_text(encoding="utf-8")
+        in_alerts = labels.replace('="', ": ").replace('"', "")
+        cases = cases.replace(JOB, labels).replace("job: messaging/nats", in_alerts)
         with tempfile.TemporaryDirectory() as folder:
-            with open(os.path.join(folder, "rules.yaml"), "w", encoding="utf-8") as file:
-                yaml.safe_dump(rules(), file)
-            shutil.copy(os.path.join(HERE, "rules_cases.yaml"), folder)
-            for words in (["check", "rules", "rules.yaml"], ["test", "rules", "rules_cases.yaml"]):
+            pathlib.Path(folder, "rules.yaml").write_text(yaml.safe_dump(spec), encoding="utf-8")
+            pathlib.Path(folder, "cases.yaml").write_text(cases, encoding="utf-8")
+            for words in (["check", "rules", "rules.yaml"], ["test", "rules", "cases.yaml"]):
                 done = subprocess.run([chart.tool("promtool"), *words], cwd=folder, text=True,
                                       capture_output=True, check=False)
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_each_alert_speaks_when_it_must_and_none_over_idle_servers(self):
+        self.play(rules())
+
+    def test_the_alerts_do_not_depend_on_a_changed_job_label(self):
+        renaming = [{"targetLabel": "job", "replacement": "nats"}]
+        for spec in ({"jobLabel": "app.kubernetes.io/name"},
+                     {"podMetricsEndpoints": [{"port": "prom-metrics", "relabelings": renaming}]}):
+            objects = with_monitor(merge={"spec": spec})
+            endpoint, = objects["PodMonitor", "nats"]["spec"]["podMetricsEndpoints"]
+            *given, last = endpoint["relabelings"]
+            self.assertEqual(given, [] if "jobLabel" in spec else renaming)
+            self.play(objects["PrometheusRule", "nats"]["spec"],
+                      f'job="nats", {last["targetLabel"]}="{last["replacement"]}"')
+
+    def test_a_label_from_a_patch_reaches_the_rules(self):
+        for path, value in (("/metadata/labels/a~1b", "c"), ("/metadata/labels", {"a/b": "c"})):
+            objects = with_monitor(patch=[{"op": "add", "path": path, "value": value}])
+            self.assertEqual(objects["PrometheusRule", "nats"]["metadata"]["labels"]["a/b"], "c")
 
     def test_each_alert_has_a_case(self):
         cases = chart.read_yaml(os.path.join(HERE, "rules_cases.yaml"))

@@ -18,3 +18,28 @@
 {{- end -}}
 {{- dict "labels" $labels | toJson -}}
 {{- end }}
+
+{{/* Adds the labels that a patch gave the PodMonitor to those of the rules: {ctx, monitor, labels}. */}}
+{{- define "rubus.addPatchedLabels" -}}
+{{- $values := .ctx.Values.promExporter.podMonitor -}}
+{{- $patch := toJson $values.patch -}}
+{{- range $key, $value := .monitor.metadata.labels -}}
+  {{- $isPatched := or (contains (printf `"/metadata/labels/%s"` (replace "/" "~1" $key)) $patch) (contains (printf `%q:` $key) $patch) -}}
+  {{- if and $isPatched (not (and $values.prometheusNamespace (hasKey $.labels $key))) }}{{ $_ := set $.labels $key $value }}{{ end -}}
+{{- end -}}
+{{- end }}
+
+{{/* The matcher for the series of a PodMonitor: {ctx, monitor}. Their job is NAMESPACE/NAME. If the
+     values may change it, a last relabeling puts that text into a label of the chart's own. */}}
+{{- define "rubus.markSeries" -}}
+{{- $source := .monitor.metadata -}}
+{{- $job := printf "%s/%s" ($source.namespace | default .ctx.Release.Namespace) $source.name -}}
+{{- $label := "job" -}}
+{{- if or .monitor.spec.jobLabel (regexMatch `(?i)"(job|labelmap)"` (toJson .monitor.spec)) -}}
+  {{- $label = "rubus_job" -}}
+  {{- range .monitor.spec.podMetricsEndpoints -}}
+    {{- $_ := set . "relabelings" (append (.relabelings | default list) (dict "action" "replace" "targetLabel" $label "replacement" $job)) -}}
+  {{- end -}}
+{{- end -}}
+{{- printf "%s=%q" $label $job -}}
+{{- end }}
