@@ -381,7 +381,9 @@ void survive_during_a_transfer(TaskWorld& world) {
     world.nodes()[other].start_later(0);
   }
   world.wait(seconds(5));
-  store_messages(world, "A.new", 1);
+  world.eventually(seconds(15), "the survivor does not take over", [&world] {
+    return world.publish({{"A.new", 100}}).stored == 1;
+  });
   require(number_in(world.api("STREAM.INFO.A"), "last_seq") < 2 * count, "the transfer has ended");
   consume(world, "C", 1, false);
 }

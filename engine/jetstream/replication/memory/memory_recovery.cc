@@ -32,8 +32,10 @@ std::vector<MemberId> MemoryRecovery::possible_holders(const CatalogueStream& st
 
 void MemoryRecovery::update(const RaftGroup& group, const CatalogueStream& stream) {
   const MemberId self = context_.groups->self();
-  // A replica that may not campaign never notices that its leader is gone.
-  if (group.leader() != MemberId() && group.is_whole() && group.membership().is_voter(self)) {
+  // A replica that may not campaign never notices that its leader is gone, and one that receives a
+  // snapshot notices it late.
+  if (group.leader() != MemberId() && group.is_whole() && group.membership().is_voter(self) &&
+      !group.is_receiving_snapshot()) {
     forget(group.id());
     return;
   }
