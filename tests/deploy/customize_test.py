@@ -184,6 +184,13 @@ class Effects(unittest.TestCase):
     def test_a_key_in_angle_brackets_is_not_quoted(self):
         self.assertIn("$ID {", template("config: {merge: {accounts: {<< $ID >>: {}}}}"))
 
+    def test_a_single_leaf_is_told_of_its_cluster_name_until_it_has_its_own(self):
+        config = {"jetstream": {"enabled": True}, "leafnodes": {"enabled": True}}
+        for cluster, is_told in (({}, True), ({"no_advertise": False}, True),
+                                 ({"name": "edge"}, False)):
+            text = template({"config": config | {"merge": {"cluster": cluster}}})
+            self.assertEqual("set config.merge.cluster.name" in text, is_told, cluster)
+
     def test_leaf_credentials_are_only_in_secrets(self):
         self.assertNotIn("sesame", str(only(render("""
             config:

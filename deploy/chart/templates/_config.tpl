@@ -211,8 +211,9 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
 {{- if and $config.https_port (not $config.tls) (not (contains "$include" (toJson $config))) -}}
   {{- fail "config.monitor.tls.enabled: uses the client certificate, so it needs config.nats.tls" -}}
 {{- end -}}
-{{- if and $config.leafnodes .Values.config.jetstream.enabled (not .Values.config.cluster.enabled) (not .Values.config.merge.cluster) -}}
-  {{- include "rubus.notice" (list . (printf "This server is a cluster of one, named %q. Clusters joined by leaf nodes need distinct names: set config.merge.cluster.name." .Values.statefulSet.name)) -}}
+{{- $hasDefaultName := and (kindIs "map" $config.cluster) (eq (toString $config.cluster.name) .Values.statefulSet.name) -}}
+{{- if and $config.leafnodes .Values.config.jetstream.enabled (not .Values.config.cluster.enabled) $hasDefaultName -}}
+  {{- include "rubus.notice" (list . (printf "This server is a cluster of one, named %q. Leaf connections to or from a cluster of the same name fail: set config.merge.cluster.name." .Values.statefulSet.name)) -}}
 {{- end -}}
 {{- end }}
 
