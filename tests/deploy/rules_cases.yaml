@@ -16,8 +16,10 @@ tests:
   - {series: 'nats_varz_slow_consumers{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'nats_healthz_status{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'nats_varz_jetstream_stats_storage{job="messaging/nats", server_id="a"}', values: 0x30}
-  - {series: 'nats_varz_jetstream_config_max_storage{job="messaging/nats", server_id="a"}', values: 100x30}
-  - {series: 'nats_varz_jetstream_config_max_memory{job="messaging/nats", server_id="a"}', values: 0x30}
+  - series: 'nats_varz_jetstream_config_max_storage{job="messaging/nats", server_id="a"}'
+    values: 100x30
+  - series: 'nats_varz_jetstream_config_max_memory{job="messaging/nats", server_id="a"}'
+    values: 0x30
   - {series: 'rubus_config_refused{job="messaging/nats", server_id="a"}', values: 0x5 1x8 0x17}
   - {series: 'rubus_jetstream_disk_full{job="messaging/nats", server_id="a"}', values: 0x30}
   - {series: 'rubus_disk_hung_seconds{job="messaging/nats", server_id="a"}', values: 0x30}
@@ -127,9 +129,12 @@ tests:
   - {series: 'up{job="messaging/nats", pod="c"}', values: 1x30}
   - {series: 'nats_varz_slow_consumers{job="messaging/nats", server_id="a"}', values: 0x20 1x10}
   - {series: 'nats_healthz_status{job="messaging/nats", server_id="a"}', values: 1x30}
-  - {series: 'nats_varz_jetstream_stats_storage{job="messaging/nats", server_id="a"}', values: 90x30}
-  - {series: 'nats_varz_jetstream_config_max_storage{job="messaging/nats", server_id="a"}', values: 100x30}
-  - {series: 'nats_varz_jetstream_config_max_memory{job="messaging/nats", server_id="a"}', values: 0x30}
+  - series: 'nats_varz_jetstream_stats_storage{job="messaging/nats", server_id="a"}'
+    values: 90x30
+  - series: 'nats_varz_jetstream_config_max_storage{job="messaging/nats", server_id="a"}'
+    values: 100x30
+  - series: 'nats_varz_jetstream_config_max_memory{job="messaging/nats", server_id="a"}'
+    values: 0x30
   - {series: 'rubus_config_refused{job="messaging/nats", server_id="a"}', values: 1x30}
   - {series: 'rubus_jetstream_disk_full{job="messaging/nats", server_id="a"}', values: 1x30}
   - {series: 'rubus_disk_hung_seconds{job="messaging/nats", server_id="a"}', values: 0x24 3x6}

@@ -15,9 +15,13 @@
   {{- end -}}
   {{- range $name, $block := $accounts | default (dict "$G" ($config.authorization | default dict)) -}}
     {{- if not (hasKey $logins $name) -}}
-      {{- $login := include "rubus.unrestrictedLogin" (dict "ctx" $.ctx "block" $block) | fromJson -}}
+      {{- $login := include "rubus.unrestrictedLogin" (dict "ctx" $.ctx "block" $block)
+            | fromJson -}}
       {{- if and (not $login) (or $accounts (omit $block "timeout")) -}}
-        {{- fail (printf "%s.accounts.%s: the %s needs a login, and the values have no unrestricted user with a plain password. A hash is not plain, nor is a variable whose Secret holds quotes, escapes or white space. %s" $.path $name $.task $.advice) -}}
+        {{- fail (printf (print "%s.accounts.%s: the %s needs a login, and the values have no "
+              "unrestricted user with a plain password. A hash is not plain, nor is a variable "
+              "whose Secret holds quotes, escapes or white space. %s")
+              $.path $name $.task $.advice) -}}
       {{- end -}}
       {{- $_ := set $logins $name $login -}}
     {{- end -}}
@@ -34,16 +38,19 @@
 {{- $login := dict -}}
 {{- $config := .ctx.rubus.config -}}
 {{- range $user := append (kindIs "slice" .block.users | ternary .block.users list) .block -}}
-  {{- if and (not $login) (kindIs "map" .) (not (or .permissions .allowed_connection_types $.block.default_permissions)) -}}
+  {{- if and (not $login) (kindIs "map" .) (not (or .permissions .allowed_connection_types
+        $.block.default_permissions)) -}}
     {{- $variables := dict -}}
     {{- range list $config $config.accounts $.block $user -}}
       {{- range $key, $value := . -}}
         {{- if kindIs "string" $value }}{{ $_ := set $variables $key $value }}{{ end -}}
       {{- end -}}
     {{- end -}}
-    {{- $fields := empty .token | ternary (dict "NATS_USER" (coalesce .user .username) "NATS_PASSWORD" (coalesce .password .pass)) (dict "NATS_TOKEN" .token) -}}
+    {{- $fields := empty .token | ternary (dict "NATS_USER" (coalesce .user .username)
+          "NATS_PASSWORD" (coalesce .password .pass)) (dict "NATS_TOKEN" .token) -}}
     {{- range $name, $value := $fields -}}
-      {{- $_ := set $fields $name (include "rubus.loginText" (dict "ctx" $.ctx "value" $value "variables" $variables)) -}}
+      {{- $_ := set $fields $name (include "rubus.loginText"
+            (dict "ctx" $.ctx "value" $value "variables" $variables)) -}}
     {{- end -}}
     {{- if not (has "" (values $fields)) }}{{ $login = $fields }}{{ end -}}
   {{- end -}}
@@ -51,17 +58,24 @@
 {{- toJson $login -}}
 {{- end }}
 
-{{/* What a client must send for a value of the configuration: {ctx, value, variables}. It is a text,
-     << $NAME >> for the environment, or nothing. The server parses variables, and a client does not. */}}
+{{/* What a client must send for a value of the configuration: {ctx, value, variables}. It is a
+     text, << $NAME >> for the environment, or nothing. The server parses variables, and a client
+     does not. */}}
 {{- define "rubus.loginText" -}}
 {{- $text := include "rubus.text" .value -}}
-{{- $source := regexMatch "^<<.*>>$" $text | ternary ($text | trimPrefix "<<" | trimSuffix ">>" | trim) "" -}}
+{{- $source := regexMatch "^<<.*>>$" $text | ternary ($text | trimPrefix "<<" | trimSuffix ">>"
+      | trim) "" -}}
 {{- $name := regexFind `^\$[\w-]+$` $source | trimPrefix "$" -}}
 {{- if and $name (hasKey .variables $name) -}}
-  {{- $text = include "rubus.loginText" (dict "ctx" .ctx "value" (get .variables $name) "variables" (omit .variables $name)) -}}
+  {{- $text = include "rubus.loginText" (dict "ctx" .ctx "value" (get .variables $name) "variables"
+        (omit .variables $name)) -}}
 {{- else if $source -}}
   {{- $variable := dict "value" $source -}}
-  {{- if $name }}{{ $variable = include "rubus.serverVariable" (dict "ctx" .ctx "name" $name) | fromJson }}{{ else }}{{ $text = $source }}{{ end -}}
+  {{- if $name -}}
+    {{- $variable = include "rubus.serverVariable" (dict "ctx" .ctx "name" $name) | fromJson -}}
+  {{- else -}}
+    {{- $text = $source -}}
+  {{- end -}}
   {{- $given := $variable.value | default "" -}}
   {{- if not (regexMatch `^["']|^\$[^(]|[\s\\;,]` $given) -}}
   {{- else if $variable.isStored -}}
@@ -70,34 +84,45 @@
   {{- else if regexMatch `^["']\$\(\w+\)["']$` $given -}}
     {{- $text = printf "<< $%s >>" (regexFind `\w+` $given) -}}
   {{- else -}}
-    {{- $text = regexMatch `^('[^']*'|"[^"\\]*")$` $given | and (not (regexMatch `\$[($]` $given)) | ternary (substr 1 (sub (len $given) 1 | int) $given) "" -}}
+    {{- $text = regexMatch `^('[^']*'|"[^"\\]*")$` $given | and (not (regexMatch `\$[($]` $given))
+          | ternary (substr 1 (sub (len $given) 1 | int) $given) "" -}}
   {{- end -}}
 {{- end -}}
 {{- if not (regexMatch `\$2[abxy]\$` $text) }}{{ $text }}{{ end -}}
 {{- end }}
 
-{{/* A variable of the server's environment as {value, isStored}, if it can be read: {ctx, name}. */}}
+{{/* A readable variable of the server's environment, as {value, isStored}: {ctx, name}. */}}
 {{- define "rubus.serverVariable" -}}
 {{- $found := dict -}}
 {{- $references := list -}}
 {{- range .ctx.rubus.server.envFrom -}}
   {{- if hasPrefix (.prefix | default "") $.name -}}
     {{- $key := dict "key" (trimPrefix (.prefix | default "") $.name) -}}
-    {{- with .secretRef }}{{ $references = append $references (merge (dict "kind" "Secret") $key .) }}{{ end -}}
-    {{- with .configMapRef }}{{ $references = append $references (merge (dict "kind" "ConfigMap") $key .) }}{{ end -}}
+    {{- with .secretRef -}}
+      {{- $references = append $references (merge (dict "kind" "Secret") $key .) -}}
+    {{- end -}}
+    {{- with .configMapRef -}}
+      {{- $references = append $references (merge (dict "kind" "ConfigMap") $key .) -}}
+    {{- end -}}
   {{- end -}}
 {{- end -}}
 {{- range .ctx.rubus.server.env -}}
   {{- if eq .name $.name -}}
     {{- $found = dict "value" (include "rubus.text" .value) -}}
     {{- $references = list -}}
-    {{- with (.valueFrom).secretKeyRef }}{{ $references = list (merge (dict "kind" "Secret") .) }}{{ end -}}
-    {{- with (.valueFrom).configMapKeyRef }}{{ $references = list (merge (dict "kind" "ConfigMap") .) }}{{ end -}}
+    {{- with (.valueFrom).secretKeyRef -}}
+      {{- $references = list (merge (dict "kind" "Secret") .) -}}
+    {{- end -}}
+    {{- with (.valueFrom).configMapKeyRef -}}
+      {{- $references = list (merge (dict "kind" "ConfigMap") .) -}}
+    {{- end -}}
   {{- end -}}
 {{- end -}}
 {{- range $reference := $references -}}
-  {{- with lookup "v1" .kind (include "rubus.namespace" $.ctx) (toString .name) | dig "data" (toString .key) "" -}}
-    {{- $found = dict "value" (eq $reference.kind "Secret" | ternary (b64dec .) .) "isStored" true -}}
+  {{- with lookup "v1" .kind (include "rubus.namespace" $.ctx) (toString .name)
+        | dig "data" (toString .key) "" -}}
+    {{- $found = dict "value" (eq $reference.kind "Secret" | ternary (b64dec .) .)
+          "isStored" true -}}
   {{- end -}}
 {{- end -}}
 {{- toJson $found -}}

@@ -16,7 +16,8 @@
   {{- $redacted := include "rubus.redact" (toJson $entry) -}}
   {{- $isLive := has (lower $key) (concat $known.reloaded $known.storedWithUsers) -}}
   {{- $isSecret := or $isLive (and (ne $redacted (toJson $entry)) (not (hasSuffix "$include" $key))) -}}
-  {{- if include "rubus.needsOtherFile" (dict "ctx" $ "key" $key "isSecret" $isSecret "hasIncludes" $hasIncludes) -}}
+  {{- if include "rubus.needsOtherFile" (dict "ctx" $ "key" $key "isSecret" $isSecret
+        "hasIncludes" $hasIncludes) -}}
     {{- $staysWhole = true -}}
   {{- end -}}
   {{- if and $isLive (not $hasIncludes) -}}
@@ -36,7 +37,7 @@
 {{- $_ := set $files "live.conf" (include "rubus.configText" $live) -}}
 {{- $text := append $lines "include live.conf\n" | join "" -}}
 {{- if $staysWhole -}}
-  {{- /* Pods of the other layout must read either all of the configuration or a missing file. */ -}}
+  {{- /* Pods of the other layout must read either the whole configuration or a missing file. */ -}}
   {{- $text = "include whole.conf\n" -}}
   {{- $files = dict "whole.conf" (include "rubus.configText" .rubus.config) "live.conf" $text -}}
   {{- $readAtStart = include "rubus.readAtStart" . | fromJson -}}
@@ -56,8 +57,8 @@
 {{- end -}}
 {{- end }}
 
-{{/* Not empty if the split would hide a variable from a directive, because an included file sees only
-     its own and the environment's: {ctx, key, isSecret, hasIncludes}. */}}
+{{/* Not empty if the split would hide a variable from a directive, because an included file sees
+     only its own and the environment's: {ctx, key, isSecret, hasIncludes}. */}}
 {{- define "rubus.needsOtherFile" -}}
 {{- $config := .ctx.rubus.config -}}
 {{- $value := get $config .key -}}
@@ -69,7 +70,8 @@
   {{- else if not (and $.isSecret $.hasIncludes) -}}
   {{- else if regexMatch (printf `(?m)(^|[,;])\s*%s[\s:={]` .) $files -}}
     true
-  {{- else if not (or (contains (quote .) (print $pod (toJson $value))) (contains "envFrom" $pod) (eq . "POD_NAME" "SERVER_NAME" "SYS_PASSWORD")) -}}
+  {{- else if not (or (contains (quote .) (print $pod (toJson $value))) (contains "envFrom" $pod)
+        (eq . "POD_NAME" "SERVER_NAME" "SYS_PASSWORD")) -}}
     true
   {{- end -}}
 {{- end -}}
@@ -82,12 +84,17 @@
 {{- $variables := include "rubus.variablesIn" .rubus.config | splitList " " -}}
 {{- $kept := dict -}}
 {{- range $key, $value := $all -}}
-  {{- $isVariable := and (has $key $variables) (not (has $key (include "rubus.variablesIn" $value | splitList " "))) -}}
-  {{- if not (or $isVariable (has (lower $key) $.rubus.directives.reloaded)) }}{{ $_ := set $kept $key $value }}{{ end -}}
+  {{- $isVariable := and (has $key $variables)
+        (not (has $key (include "rubus.variablesIn" $value | splitList " "))) -}}
+  {{- if not (or $isVariable (has (lower $key) $.rubus.directives.reloaded)) -}}
+    {{- $_ := set $kept $key $value -}}
+  {{- end -}}
 {{- end -}}
 {{- /* A variable can use another. */ -}}
 {{- range uniq $variables -}}
-  {{- range include "rubus.variablesIn" $kept | splitList " " }}{{ $_ := merge $kept (pick $all .) }}{{ end -}}
+  {{- range include "rubus.variablesIn" $kept | splitList " " -}}
+    {{- $_ := merge $kept (pick $all .) -}}
+  {{- end -}}
 {{- end -}}
 {{- toJson $kept -}}
 {{- end }}

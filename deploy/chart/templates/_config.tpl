@@ -199,9 +199,11 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
 {{- include "rubus.checkSupported" (dict "pattern" $pattern "path" "" "value" $config) -}}
 {{- include "rubus.checkNulls" (dict "path" "" "value" $config "hasUsers" (regexMatch `(?i)"users":\[?[{"]|(\$include|"accounts)":"` (toJson (pick $config "accounts" "authorization")) | and (not $config.no_auth_user))) -}}
 {{- range $name, $block := set (pick $config "cluster" "leafnodes" "websocket" "mqtt") "nats" $config -}}
-  {{- /* Behind a proxy that terminates TLS, the client port announces TLS without a certificate. */ -}}
-  {{- $isProxied := and (eq $name "nats") $config.allow_non_tls (not $.Values.config.nats.tls.enabled) -}}
-  {{- if and (not $isProxied) (kindIs "map" $block) (kindIs "map" $block.tls) (not (regexMatch `"cert|\$include` (toJson $block.tls))) -}}
+  {{- /* Behind a proxy that terminates TLS, the client port needs no certificate. */ -}}
+  {{- $isProxied := and (eq $name "nats") $config.allow_non_tls
+        (not $.Values.config.nats.tls.enabled) -}}
+  {{- if and (not $isProxied) (kindIs "map" $block) (kindIs "map" $block.tls)
+        (not (regexMatch `"cert|\$include` (toJson $block.tls))) -}}
     {{- fail (printf "config.%s.tls.secretName: required with TLS; name the Secret that holds the certificate" $name) -}}
   {{- end -}}
 {{- end -}}
@@ -211,9 +213,13 @@ max_memory_store: {{ include "rubus.bytes" .maxSize | default (printf "<< %s >>"
 {{- if and $config.https_port (not $config.tls) (not (contains "$include" (toJson $config))) -}}
   {{- fail "config.monitor.tls.enabled: uses the client certificate, so it needs config.nats.tls" -}}
 {{- end -}}
-{{- $hasDefaultName := and (kindIs "map" $config.cluster) (eq (toString $config.cluster.name) .Values.statefulSet.name) -}}
-{{- if and $config.leafnodes .Values.config.jetstream.enabled (not .Values.config.cluster.enabled) $hasDefaultName -}}
-  {{- include "rubus.notice" (list . (printf "This server is a cluster of one, named %q. Leaf connections to or from a cluster of the same name fail: set config.merge.cluster.name." .Values.statefulSet.name)) -}}
+{{- $hasDefaultName := and (kindIs "map" $config.cluster)
+      (eq (toString $config.cluster.name) .Values.statefulSet.name) -}}
+{{- if and $config.leafnodes .Values.config.jetstream.enabled (not .Values.config.cluster.enabled)
+      $hasDefaultName -}}
+  {{- include "rubus.notice" (list . (print "This server is a cluster of one, named "
+        (quote .Values.statefulSet.name) ". Leaf connections to or from a cluster of the same name "
+        "fail: set config.merge.cluster.name.")) -}}
 {{- end -}}
 {{- end }}
 

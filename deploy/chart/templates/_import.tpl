@@ -18,7 +18,9 @@
 {{- end -}}
 {{- $_ := set .rubus "importClaims" $claims -}}
 {{- $ownVolume := include "rubus.ownStoreVolume" . -}}
-{{- $ownAdvice := "Set config.jetstream.import.enabled: false, give Rubus a directory on its volume that nats-server has not used (config.jetstream.fileStore.dir), and move the streams as in docs/backup.md" -}}
+{{- $ownAdvice := print "Set config.jetstream.import.enabled: false, give Rubus a directory on its "
+      "volume that nats-server has not used (config.jetstream.fileStore.dir), and move the "
+      "streams as in docs/backup.md" -}}
 {{- if $claims -}}
   {{- if and $live.upstreamSet (not $state) }}{{ include "rubus.checkImportTarget" . }}{{ end -}}
   {{- $gate := include "rubus.scriptContainer" (dict "ctx" . "name" "wait-for-import" "script" (include "rubus.idleScript" .)) | fromYaml -}}
@@ -28,11 +30,14 @@
         (include "rubus.namespace" .))) -}}
 {{- else if eq $choice "true" -}}
   {{- fail "config.jetstream.import.enabled: needs config.jetstream.fileStore.pvc and the claims of an upstream release with the same names" -}}
-{{- else if and $ownVolume $isDue (contains (printf `"name":%q` $ownVolume) (toJson $live.upstreamSet.spec)) -}}
-  {{- fail (printf "config.jetstream.import.enabled: the chart imports only from config.jetstream.fileStore.pvc, so Rubus would start without the streams on volume %s. %s"
-        $ownVolume $ownAdvice) -}}
+{{- else if and $ownVolume $isDue
+      (contains (printf `"name":%q` $ownVolume) (toJson $live.upstreamSet.spec)) -}}
+  {{- fail (print "config.jetstream.import.enabled: the chart imports only from "
+        "config.jetstream.fileStore.pvc, so Rubus would start without the streams on volume "
+        $ownVolume ". " $ownAdvice) -}}
 {{- else if and $ownVolume (eq $choice "null") (not $live.connected) -}}
-  {{- include "rubus.notice" (list . (printf "If this replaces nats-server, the chart imports no streams from volume %s. %s" $ownVolume $ownAdvice)) -}}
+  {{- include "rubus.notice" (list . (print "If this replaces nats-server, the chart imports no "
+        "streams from volume " $ownVolume ". " $ownAdvice)) -}}
 {{- else if and $live.upstreamSet (or .rubus.config.jetstream $live.upstreamSet.spec.volumeClaimTemplates) -}}
   {{- include "rubus.notice" (list . "This upgrade imports no streams from nats-server. See \"Keeping the streams\" in docs/kubernetes.md.") -}}
 {{- end -}}
@@ -41,15 +46,19 @@
 {{/* The name of the lasting volume that holds the store, unless it is the chart's claim. */}}
 {{- define "rubus.ownStoreVolume" -}}
 {{- $config := .rubus.config -}}
-{{- $store := and (kindIs "map" $config.jetstream) $config.jetstream.store_dir | default $config.store_dir -}}
+{{- $store := and (kindIs "map" $config.jetstream) $config.jetstream.store_dir
+      | default $config.store_dir -}}
 {{- $mount := dict "name" "" "mountPath" "" -}}
 {{- range .rubus.server.volumeMounts -}}
-  {{- $covers := hasPrefix (print (clean .mountPath) "/") (print $store "/jetstream/" | replace "//" "/") -}}
+  {{- $covers := hasPrefix (print (clean .mountPath) "/")
+        (print $store "/jetstream/" | replace "//" "/") -}}
   {{- if and $covers (gt (len .mountPath) (len $mount.mountPath)) }}{{ $mount = . }}{{ end -}}
 {{- end -}}
 {{- $lasts := and $config.jetstream (ne $mount.name (toString ((.rubus.claim).metadata).name)) -}}
 {{- range .rubus.statefulSet.spec.template.spec.volumes -}}
-  {{- if and (eq .name $mount.name) (or (hasKey . "emptyDir") .ephemeral) }}{{ $lasts = false }}{{ end -}}
+  {{- if and (eq .name $mount.name) (or (hasKey . "emptyDir") .ephemeral) -}}
+    {{- $lasts = false -}}
+  {{- end -}}
 {{- end -}}
 {{- if $lasts }}{{ $mount.name }}{{ end -}}
 {{- end }}

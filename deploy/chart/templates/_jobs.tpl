@@ -35,17 +35,19 @@ resources:
 
 {{/* Of a Job's pod: (list ctx component). A service mesh's sidecar would keep it from completing. */}}
 {{- define "rubus.jobMetadata" -}}
-{{- $labels := merge (include "rubus.selector" . | fromYaml) (dict "rubus/job" (last .) "sidecar.istio.io/inject" "false")
+{{- $labels := merge (include "rubus.selector" . | fromYaml)
+      (dict "rubus/job" (last .) "sidecar.istio.io/inject" "false")
       (first .).Values.global.labels -}}
 {{- dict "labels" $labels "annotations" (dict "linkerd.io/inject" "disabled") | toJson -}}
 {{- end }}
 
-{{/* Takes the servers' pod spec. Required anti-affinity also repels the pods that it selects, and Jobs
-     share labels with the servers. A term that names its components already says what it means. */}}
+{{/* Takes the servers' pod spec. Required anti-affinity also repels the pods that it selects, and
+     Jobs share labels with the servers. A term that names its components stays as it is. */}}
 {{- define "rubus.admitJobs" -}}
 {{- range ((.affinity).podAntiAffinity).requiredDuringSchedulingIgnoredDuringExecution -}}
   {{- $selector := .labelSelector -}}
-  {{- $namesComponents := regexMatch `"app.kubernetes.io/component"(:|,"operator":"In")` (toJson $selector) -}}
+  {{- $namesComponents := regexMatch `"app.kubernetes.io/component"(:|,"operator":"In")`
+        (toJson $selector) -}}
   {{- if and (kindIs "map" $selector) (not $namesComponents) -}}
     {{- $_ := set $selector "matchExpressions" (append ($selector.matchExpressions | default list)
           (dict "key" "rubus/job" "operator" "DoesNotExist")) -}}

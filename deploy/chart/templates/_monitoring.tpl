@@ -19,13 +19,16 @@
 {{- dict "labels" $labels | toJson -}}
 {{- end }}
 
-{{/* Adds the labels that a patch gave the PodMonitor to those of the rules: {ctx, monitor, labels}. */}}
+{{/* Gives the rules the labels that a patch gave the PodMonitor: {ctx, monitor, labels}. */}}
 {{- define "rubus.addPatchedLabels" -}}
 {{- $values := .ctx.Values.promExporter.podMonitor -}}
 {{- $patch := toJson $values.patch -}}
 {{- range $key, $value := .monitor.metadata.labels -}}
-  {{- $isPatched := or (contains (printf `"/metadata/labels/%s"` (replace "/" "~1" $key)) $patch) (contains (printf `%q:` $key) $patch) -}}
-  {{- if and $isPatched (not (and $values.prometheusNamespace (hasKey $.labels $key))) }}{{ $_ := set $.labels $key $value }}{{ end -}}
+  {{- $isPatched := or (contains (printf `"/metadata/labels/%s"` (replace "/" "~1" $key)) $patch)
+        (contains (printf `%q:` $key) $patch) -}}
+  {{- if and $isPatched (not (and $values.prometheusNamespace (hasKey $.labels $key))) -}}
+    {{- $_ := set $.labels $key $value -}}
+  {{- end -}}
 {{- end -}}
 {{- end }}
 
@@ -38,7 +41,8 @@
 {{- if or .monitor.spec.jobLabel (regexMatch `(?i)"(job|labelmap)"` (toJson .monitor.spec)) -}}
   {{- $label = "rubus_job" -}}
   {{- range .monitor.spec.podMetricsEndpoints -}}
-    {{- $_ := set . "relabelings" (append (.relabelings | default list) (dict "action" "replace" "targetLabel" $label "replacement" $job)) -}}
+    {{- $_ := set . "relabelings" (append (.relabelings | default list)
+          (dict "action" "replace" "targetLabel" $label "replacement" $job)) -}}
   {{- end -}}
 {{- end -}}
 {{- printf "%s=%q" $label $job -}}
