@@ -29,8 +29,8 @@ bool uses_consumer(const SourceLink& link, const SourceConfig& source, const std
 
 // The configuration of the stream that has taken the name of a deleted one, if there is one.
 const StreamConfig* successor_of(const JetStreamContext& context, StreamReplica& deleted) {
-  if (context.catalogue == nullptr) {
-    return nullptr;
+  if (!deleted.log().may_fail_over()) {
+    return nullptr;  // the stream is deleted before its name can be taken
   }
   const Catalogue& catalogue = context.catalogue->certain();
   const GroupId group = catalogue.find(deleted.account().name(), deleted.stream().config().name);
