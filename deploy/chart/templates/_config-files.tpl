@@ -34,8 +34,14 @@
     {{- $_ := merge $readAtStart (fromJson $redacted) -}}
   {{- end -}}
 {{- end -}}
-{{- $_ := set $files "live.conf" (include "rubus.configText" $live) -}}
-{{- $text := append $lines "include live.conf\n" | join "" -}}
+{{- if $hasIncludes -}}
+  {{- /* Only pods of another layout read this. An empty file would leave them without users. */ -}}
+  {{- $_ := set $files "live.conf" "include absent-because-this-pod-must-be-replaced.conf\n" -}}
+{{- else -}}
+  {{- $_ := set $files "live.conf" (include "rubus.configText" $live) -}}
+  {{- $lines = append $lines "include live.conf\n" -}}
+{{- end -}}
+{{- $text := join "" $lines -}}
 {{- if $staysWhole -}}
   {{- /* Pods of the other layout must read either the whole configuration or a missing file. */ -}}
   {{- $text = "include whole.conf\n" -}}
