@@ -224,16 +224,6 @@ class Variables(unittest.TestCase):
             self.assertEqual("port: 4222" in chart.server_config(only(objects, "StatefulSet")),
                              is_in_pod, server)
 
-    def test_running_pods_cannot_reload_without_the_users_that_a_first_include_moves(self):
-        login = {"authorization": {"users": [{"user": "a", "password": "sesame"}]}}
-        before = render({"config": {"merge": login}})
-        self.assertIn("include live.conf", chart.server_config(only(before, "StatefulSet")))
-        for users in (login, {}):
-            after = render({"config": {"merge": users | {"$include": "../a/b.conf"}}})
-            self.assertNotIn("live.conf", chart.server_config(only(after, "StatefulSet")))
-            absent = re.fullmatch(r"include (\S+)\n", chart.live_config(after))[1]
-            self.assertNotIn(absent, after["Secret", "nats-live"].get("data") or {})
-
 
 class Nulls(unittest.TestCase):
     def test_a_null_grants_no_access(self):

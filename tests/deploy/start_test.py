@@ -20,6 +20,14 @@ import claims
 import websocket_client as ws
 
 CASES = chart.read_yaml(pathlib.Path(__file__).with_name("start_cases.yaml"))
+USERS = {"users": [{"user": "me", "password": "mine"}]}
+
+
+def revision(merge, file="ping_max: 5"):
+    """The objects of one server with these directives and the file a.conf."""
+    return chart.render({"config": {"merge": merge},
+                         "configMap": {"merge": {"data": {"a.conf": file}}},
+                         "natsBox": {"enabled": False}, "systemUser": {"enabled": False}})
 
 
 def account_of(server, login):
@@ -61,6 +69,41 @@ class Start(unittest.TestCase):
         for name, case in CASES.items():
             with self.subTest(name):
                 self.check(case)
+
+    def check_old_pod(self, before, after, account, is_reloaded=True):
+        """A pod that an upgrade or a rollback has not replaced yet reloads, and then restarts."""
+        with pods.Pods(before, SERVER) as running:
+            server = running.servers[0]
+            server.process.wait_ready()
+            server.update_volumes(after)
+            server.process.wait_for("Reloaded server" if is_reloaded else "Failed to reload")
+            self.assertEqual(account_of(server, {}), "refused")
+            server.kill()
+            server.start().process.wait_ready()
+            self.assertEqual(account_of(server, {}), "refused")
+            self.assertEqual(account_of(server, {"user": "me", "pass": "mine"}), account)
+
+    def test_old_pods_follow_the_users_to_another_file(self):
+        plain, included = {"authorization": USERS}, {"$include": "a.conf"}
+        in_file = revision(included, f"authorization: {json.dumps(USERS)}")
+        in_account = included | {"authorization": {"timeout": 3}, "accounts": {"A": USERS}}
+        for number, (before, after, account) in enumerate((
+                (revision(plain), revision(included | plain), "$G"),
+                (revision(plain), in_file, "$G"),
+                (in_file, revision(plain), "$G"),
+                (in_file, revision(included | plain), "$G"),
+                (revision(included | plain), revision(in_account), "A"))):
+            with self.subTest(number):
+                self.check_old_pod(before, after, account)
+
+    def test_old_pods_keep_their_files_when_the_configuration_becomes_whole(self):
+        merge = {"$include": "a.conf", "authorization": USERS}
+        whole = revision(merge | {"PINGS": 7, "ping_max": "<< $PINGS >>"})
+        self.check_old_pod(revision(merge), whole, "$G")
+
+    def test_old_pods_stay_closed_when_an_operator_replaces_the_users(self):
+        after = revision({"operator": claims.operator_jwt(claims.Key("O")), "resolver": "MEMORY"})
+        self.check_old_pod(revision({"authorization": USERS}), after, "refused", is_reloaded=False)
 
     def test_websocket_and_mqtt(self):
         objects = chart.render({"config": {

@@ -34,18 +34,18 @@
     {{- $_ := merge $readAtStart (fromJson $redacted) -}}
   {{- end -}}
 {{- end -}}
-{{- if $hasIncludes -}}
-  {{- /* Only pods of another layout read this. An empty file would leave them without users. */ -}}
-  {{- $_ := set $files "live.conf" "include absent-because-this-pod-must-be-replaced.conf\n" -}}
-{{- else -}}
-  {{- $_ := set $files "live.conf" (include "rubus.configText" $live) -}}
-  {{- $lines = append $lines "include live.conf\n" -}}
+{{- /* Pods of other revisions read live.conf last. They must stay closed if the users move to
+       another file or to an operator. An operator's system account already stops them. */ -}}
+{{- if or $hasIncludes (and (include "rubus.hasOperator" .) (not $live.system_account)) -}}
+  {{- $live = .rubus.config -}}
 {{- end -}}
-{{- $text := join "" $lines -}}
+{{- $_ := set $files "live.conf" (include "rubus.configText" $live) -}}
+{{- $text := append $lines "include live.conf\n" | join "" -}}
 {{- if $staysWhole -}}
   {{- /* Pods of the other layout must read either the whole configuration or a missing file. */ -}}
   {{- $text = "include whole.conf\n" -}}
-  {{- $files = dict "whole.conf" (include "rubus.configText" .rubus.config) "live.conf" $text -}}
+  {{- $_ := set $files "whole.conf" (include "rubus.configText" .rubus.config) -}}
+  {{- $_ := set $files "live.conf" $text -}}
   {{- $readAtStart = include "rubus.readAtStart" . | fromJson -}}
 {{- end -}}
 {{- $_ := set .rubus "secretFiles" $files -}}

@@ -51,9 +51,9 @@
 {{/* Not empty if includes, variables, flags, certificates or JWTs may define users that the chart cannot see. */}}
 {{- define "rubus.hasOpaqueUsers" -}}
 {{- $config := .rubus.config -}}
+{{- include "rubus.hasOperator" . -}}
 {{- range $key, $value := $config -}}
   {{- if hasSuffix "$include" $key }}true{{ end -}}
-  {{- if regexMatch "(?i)^((root_)?operators?|roots?|trusted(_keys)?)$" $key }}true{{ end -}}
   {{- if and (ne $key (lower $key)) (regexMatch "(?i)^(accounts|authorization|no_auth_user|(no_)?system_account)$" $key) }}true{{ end -}}
 {{- end -}}
 {{- $blocks := list $config.authorization $config.accounts -}}
@@ -63,6 +63,12 @@
 {{- end -}}
 {{- if contains `"verify_and_map":true` (toJson $config.tls) }}true{{ end -}}
 {{- if regexMatch `"--?(user|pass|auth)["=]` (include "rubus.podValues" .) }}true{{ end -}}
+{{- end }}
+
+{{- define "rubus.hasOperator" -}}
+{{- range keys .rubus.config -}}
+  {{- if regexMatch "(?i)^((root_)?operators?|roots?|trusted(_keys)?)$" . }}true{{ end -}}
+{{- end -}}
 {{- end }}
 
 {{/* The values that shape the server pod, as JSON. */}}
