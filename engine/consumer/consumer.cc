@@ -283,6 +283,18 @@ void Consumer::set_aside(const ConsumerEvent& event) {
   }
 }
 
+// It takes no consumer sequence: mirrors and ordered consumers would start again at the gap.
+void Consumer::skip(std::uint64_t sequence) {
+  if (!pending_.contains(sequence) && !deferred_.release(sequence)) {
+    if (!unread_.may_advance_past(sequence)) {
+      return;
+    }
+    unread_.advance_past(sequence);
+  }
+  delivered_.stream = std::max(delivered_.stream, sequence);
+  drop(sequence, End::lost);
+}
+
 void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
   std::optional<PendingMessage> message = pending_.find(event.sequence);
   switch (event.kind) {
@@ -322,16 +334,14 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
       }
       break;
     case ConsumerEvent::Kind::set_aside:
-      set_aside(event);
-      break;
+      return set_aside(event);
     case ConsumerEvent::Kind::redriven:
       if (!message.has_value()) {
         deferred_.add_copy(event.sequence, static_cast<std::uint64_t>(event.value), event.text);
       }
       break;
     case ConsumerEvent::Kind::reset:
-      reset(event);
-      break;
+      return reset(event);
     case ConsumerEvent::Kind::ack_floor:
       ack_floor_.consumer = std::min(static_cast<std::uint64_t>(event.value), delivered_.consumer);
       break;
@@ -343,6 +353,8 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
     case ConsumerEvent::Kind::keep_first_values:
       unread_.keep_first_values(event.value != 0);
       break;
+    case ConsumerEvent::Kind::unreadable:
+      return skip(event.sequence);
     case ConsumerEvent::Kind::replaced_value_sent:
       unread_.advance_past_removed(event.sequence);
       count_delivery(time.wall);

@@ -24,8 +24,9 @@ struct ConsumerEvent {
         11,  // `text` is the leader's pin and pace for its successor; empty: no longer valid
     keep_first_values = 12,  // `value` is 1 to begin and 0 to stop; see UnreadMessages::replaced()
     replaced_value_sent = 13,  // a delivery of one of those, or of a displaced message
+    unreadable = 14,           // corrupt on every replica: finished without a delivery
   };
-  static constexpr Kind last_kind = Kind::replaced_value_sent;
+  static constexpr Kind last_kind = Kind::unreadable;
   // The `value` of a reset that skips all but the last stored message of each subject.
   static constexpr std::int64_t selects_last_per_subject = 1;
 

@@ -264,11 +264,19 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
       read_ahead_.clear();
       return false;
     }
-    // A message that is corrupt on every replica is skipped.
+    skip_unreadable(next);
+  }
+  return false;
+}
+
+// The message is corrupt on every replica.
+[[gnu::noinline]] void MessageFeed::skip_unreadable(const NextMessage& next) {
+  if (feature_level(context_) >= feature::unreadable_skips) {
+    home_.writer().record_event(consumer_, {ConsumerEvent::Kind::unreadable, next.sequence});
+  } else {
     record_delivery(next);
     home_.writer().record_ack(consumer_, next.sequence);
   }
-  return false;
 }
 
 // False if it may have skipped a value whose successor is not committed yet.

@@ -81,6 +81,7 @@ class MessageFeed {
   bool sees_all_committed() const;
   std::uint64_t count_remaining(const NextMessage& next) const;
   void record_delivery(const NextMessage& next);
+  void skip_unreadable(const NextMessage& next);
   void write_ack_subject(const Ready& ready);
   bool prepare(Ready& ready);
   void fetch(std::uint64_t sequence, PullQueue* pulls);

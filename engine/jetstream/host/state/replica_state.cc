@@ -260,6 +260,10 @@ bool ReplicaState::execute(const EventStep& step) {
   if (step.event.kind == ConsumerEvent::Kind::keep_first_values) {
     open_read_pins();
   }
+  if (step.event.kind == ConsumerEvent::Kind::unreadable) {
+    finished_.assign(1, step.event.sequence);
+    apply_retention(step.event.sequence);
+  }
   if (step.event.may_release_messages()) {
     consumers_.suspect_all_messages();
     remove_without_interest();
