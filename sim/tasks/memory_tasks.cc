@@ -386,6 +386,8 @@ void survive_during_a_transfer(TaskWorld& world) {
   });
   require(number_in(world.api("STREAM.INFO.A"), "last_seq") < 2 * count, "the transfer has ended");
   consume(world, "C", 1, false);
+  const std::string info = world.api("STREAM.INFO.A");
+  require(number_in(info, "messages") == 1, "the stream counts messages that it lacks: " + info);
 }
 
 void catch_up_with_a_bucket(TaskWorld& world) {

@@ -4,6 +4,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/host/stream_log.h"
+#include "engine/seam/memory_log_id.h"
 #include "engine/stream/stream.h"
 
 namespace rubus {
@@ -19,6 +20,9 @@ constexpr Duration leaders_apart = seconds(5);  // at least
 bool DamagedMessages::is_kept_elsewhere() const { return log_.voters() > 1; }
 
 void DamagedMessages::tell(std::uint64_t sequence, std::string_view what, bool is_good) const {
+  if (is_replicated_memory_log(log_.id())) {
+    return;  // no disk is at fault, and MemoryRecovery has reported the loss
+  }
   step_.log(is_good ? LogLevel::info : LogLevel::error,
             "JetStream stream '" + account_.name() + " > " + stream_.config().name + "': message " +
                 number_text(sequence) + " " + std::string(what));

@@ -6,6 +6,7 @@
 
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/raft/group_table.h"
+#include "engine/seam/memory_log_id.h"
 
 namespace rubus {
 
@@ -70,6 +71,13 @@ bool MessageRepair::ask(GroupId group, std::uint64_t sequence, std::size_t turn)
   if (others.empty()) {
     return false;
   }
+  // A member that waits for a snapshot seldom has the message, and then does not answer.
+  const auto first = std::ranges::find_if(others, [this, group](MemberId member) {
+    return std::ranges::none_of(groups_.find(group)->followers(), [member](const auto& each) {
+      return each.id == member && each.state == FollowerProgress::State::snapshot;
+    });
+  });
+  turn += static_cast<std::size_t>(first - others.begin());
   send(others[turn % others.size()], NodeFrame::message_question, {sequence, group, {}});
   return true;
 }
@@ -146,6 +154,11 @@ void MessageRepair::note_damaged_there(MemberId from, GroupId group, std::uint64
                   [&without](MemberId each) { return without.contains(each); })) {
     wanted_.erase(found);  // or a few lost messages would hold up the repair of all others
     home.replica().damaged().on_lost(sequence);
+    // A lost entry had deleted it, and the survivor had freed it for a snapshot. See ADR 60.
+    if (is_replicated_memory_log(home.log_id()) && home.serves() &&
+        home.stream().messages().load_for_removal(sequence)) {
+      home.writer().remove_message(sequence, false);
+    }
     home.consumers().pump();
   }
   look();

@@ -185,8 +185,11 @@ bool Replication::on_frame(MemberId from, const Slice& frame) {
       return limit_questions_.on_answer(text);
     case NodeFrame::message_question:
       return repair_.on_question(from, text);
-    case NodeFrame::message_answer:
-      return repair_.on_answer(from, frame);
+    case NodeFrame::message_answer: {
+      const bool is_valid = repair_.on_answer(from, frame);
+      replicas_.snapshots.retry_corrupt();
+      return is_valid;
+    }
     case NodeFrame::replica_status_request:
     case NodeFrame::replica_status:
       return replicas_.memory.on_frame(from, kind, text);

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "engine/jetstream/catalogue/node_frames.h"
 #include "engine/jetstream/host/stream_table.h"
+#include "engine/seam/memory_log_id.h"
 
 namespace rubus {
 
@@ -16,6 +18,7 @@ constexpr std::uint64_t piece_cost_max = 640;
 constexpr std::uint64_t gap_cost = 2;
 constexpr MemberId last_member{UINT64_MAX};
 constexpr Duration patience = seconds(5);  // with a node that asks for nothing more
+constexpr Duration repair_patience = seconds(4);
 
 }  // namespace
 
@@ -24,7 +27,16 @@ void SnapshotDesk::forget(GroupId group) {
   catching_up_.erase(group);
 }
 
+void SnapshotDesk::retry_corrupt() {
+  for (auto& [way, sending] : sending_) {
+    if (std::exchange(sending.awaits_repair, false)) {
+      make_piece(way, sending);
+    }
+  }
+}
+
 void SnapshotDesk::sweep() {
+  retry_corrupt();
   for (auto at = sending_.begin(); at != sending_.end();) {
     const bool has_ended = !at->second.is_reading && !is_wanted(at->first);
     if (has_ended) {
@@ -148,7 +160,11 @@ void SnapshotDesk::begin(const Way& way) {
   const LogId log = groups_.log_of(way.first);
   const ReadTicket ticket{++context_.reads_made};
   reading_[ticket] = way;
-  Sending& sending = sending_[way] = {};
+  Sending& sending = sending_[way];
+  // Frequent checkpoints must not prolong the wait for a repair.
+  const Sending earlier = std::exchange(sending, {});
+  sending.corrupt = earlier.corrupt;
+  sending.corrupt_until = earlier.corrupt_until;
   sending.at = groups_.find(way.first)->checkpoint().at;
   sending.is_reading = true;
   sending.made_at = context_.step.now;
@@ -246,6 +262,22 @@ void SnapshotDesk::make_piece(const Way& way, Sending& sending) {
                 });
 }
 
+// Returns true if the transfer should wait. Otherwise the follower gets a copy without the message,
+// and the replica that still has it may be the next to be replaced.
+bool SnapshotDesk::request_repair(GroupId group, Sending& sending, std::uint64_t sequence) {
+  const LogId log = groups_.log_of(group);
+  StreamHost* const home = streams_.find(log);
+  if (home == nullptr || !home->stream().messages().has(sequence)) {
+    return false;
+  }
+  home->replica().damaged().note(sequence);
+  if (std::exchange(sending.corrupt, sequence) != sequence) {
+    sending.corrupt_until = context_.step.now + repair_patience;
+  }
+  sending.skips_corrupt = sending.skips_corrupt || context_.step.now >= sending.corrupt_until;
+  return !sending.skips_corrupt && !is_replicated_memory_log(log);
+}
+
 void SnapshotDesk::on_messages(const Way& way, MessagesRead& read) {
   const auto found = sending_.find(way);
   if (found == sending_.end() || !found->second.is_reading) {
@@ -264,8 +296,13 @@ void SnapshotDesk::on_messages(const Way& way, MessagesRead& read) {
     cost += message.sequence == sending.next ? 1 : 1 + gap_cost;
     sending.next = message.sequence + 1;
   }
-  if (taken == read.messages.size()) {
-    sending.next = std::max(sending.next, read.damaged + 1);
+  if (taken == read.messages.size() && read.damaged != 0) {
+    if (!request_repair(way.first, sending, read.damaged)) {
+      sending.next = std::max(sending.next, read.damaged + 1);
+    } else if (bytes.empty()) {
+      sending.is_reading = sending.awaits_repair = true;
+      return;
+    }
   }
   if (cost > 0) {
     constexpr std::uint64_t stored_overhead = 48;

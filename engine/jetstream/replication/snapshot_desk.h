@@ -42,6 +42,8 @@ class SnapshotDesk {
   void forget(GroupId group);
   // Call periodically. Frees the transfers that have ended and starts waiting ones.
   void sweep();
+  // Transfers that wait at a corrupt message read it again.
+  void retry_corrupt();
 
  private:
   using Way = std::pair<GroupId, MemberId>;
@@ -56,8 +58,12 @@ class SnapshotDesk {
     Slice piece;                        // the last that was made, in case it has to be said again
     Instant made_at;                    // the same
     std::uint32_t read_bytes = 65'536;  // about what holds the messages of one piece
+    std::uint64_t corrupt = 0;          // the last message for whose repair it has waited
+    Instant corrupt_until;              // the end of that wait
     bool is_last = false;
-    bool is_reading = false;
+    bool is_reading = false;  // or awaits_repair
+    bool awaits_repair = false;
+    bool skips_corrupt = false;  // a wait was in vain, and others would be too
   };
 
   bool is_wanted(const Way& way) const;
@@ -67,6 +73,7 @@ class SnapshotDesk {
   void begin(const Way& way);
   void make_piece(const Way& way, Sending& sending);
   void read_head(const Way& way, Sending& sending, std::vector<std::uint64_t> keys);
+  bool request_repair(GroupId group, Sending& sending, std::uint64_t sequence);
   void on_messages(const Way& way, MessagesRead& read);
   void send(const Way& way, const Sending& sending);
 
