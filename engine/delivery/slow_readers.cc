@@ -6,6 +6,7 @@
 #include "engine/peer/peer_link.h"
 #include "engine/routing/audience.h"
 #include "engine/session/client_connection.h"
+#include "engine/wire/flow_control.h"
 
 namespace rubus {
 
@@ -36,9 +37,38 @@ std::size_t turn_ceiling(const Limits& limits, std::size_t usual_limit) {
   return static_cast<std::int16_t>(end - position(queued)) > 0;
 }
 
+bool has_narrower_reader(const MatchResult& wanted, Focus focus) {
+  const auto has_narrower = [focus](const std::vector<Subscription*>& subscriptions) {
+    return std::ranges::any_of(subscriptions, [focus](const Subscription* each) {
+      return !each->is_for_stream && each->focus > focus;
+    });
+  };
+  return has_narrower(wanted.plain) || has_narrower(wanted.peers) ||
+         std::ranges::any_of(wanted.queues, [&has_narrower](const QueueMatch& queue) {
+           return has_narrower(queue.members) || has_narrower(queue.remotes) ||
+                  has_narrower(queue.imported);
+         });
+}
+
+// True if the reader is a stream that pauses its publishers. A stream that only observes the
+// deliveries to another reader must not hold that one up.
+[[gnu::noinline]] bool has_congested_stream(const FlowControl& flow, const MatchResult& wanted) {
+  const auto is_congested = [&](const Subscription* each) {
+    const Subscription& own =
+        each->kind == SubscriptionKind::shadow ? *each->shadow->original : *each;
+    return own.kind == SubscriptionKind::service && own.service->kind == ServiceKind::stream &&
+           flow.is_closed(own.service->number) && !has_narrower_reader(wanted, each->focus);
+  };
+  return std::ranges::any_of(wanted.services, is_congested) ||
+         (wanted.has_imported_streams && std::ranges::any_of(wanted.plain, is_congested));
+}
+
 }  // namespace
 
 bool Delivery::is_filling(const MatchResult& wanted, const MessageSource& source) const {
+  if (!step_.flow->is_idle() && has_congested_stream(*step_.flow, wanted)) [[unlikely]] {
+    return true;
+  }
   const std::size_t most =
       step_.memory.is_loaded()
           ? std::size_t{16} << 10U

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "engine/base/text_number.h"
+#include "sim/tasks/memory_steps.h"
 #include "sim/tasks/task.h"
 
 namespace rubus::sim {
@@ -92,6 +93,23 @@ void stalled_disk(TaskWorld& world) {
     world.wait(seconds(2));
     publish_synchronously(world, 4, 40);
   }
+}
+
+// The consumer reads much faster than the other stream's disks write.
+void deliver_into_a_slow_stream(TaskWorld& world) {
+  constexpr std::uint64_t count = 12'000;
+  world.create_stream("A");
+  world.create_stream("V");
+  if (world.nodes().size() > 1) {
+    move_leader(world, "V", static_cast<std::uint32_t>(draw(world, world.nodes().size())));
+  }
+  publish_many(world, long_subjects("A", 1, 10), count, 2000);
+  for (Node& node : world.nodes()) {
+    node.slow_disks(milliseconds(200), world.now() + seconds(20));
+  }
+  add_consumer(world, "C", R"("ack_policy":"none","deliver_subject":"V.copy")");
+  world.eventually(seconds(90), "a stream drops what a consumer delivers to it",
+                   [&] { return number_in(world.api("STREAM.INFO.V"), "messages") == count; });
 }
 
 void lifetime_ends_before_commit(TaskWorld& world) {
@@ -250,6 +268,11 @@ std::vector<Task> flush_tasks() {
       scenario.knobs.append_only = 0;
     };
   }
+  tasks.push_back({.name = "flushes/into_a_stream",
+                   .play = deliver_into_a_slow_stream,
+                   .nodes = {1, 3},
+                   .store_mib = 128,
+                   .has_random_faults = false});
   return tasks;
 }
 
