@@ -90,7 +90,9 @@ std::string replica_trouble(const MonitorFacts& facts, GroupId id, const Catalog
   }
   if (group == nullptr || group->log().last().index == 0 ||
       (is_replicated_memory_log(group->log_id()) && !group->is_whole() && group->lag() == 0)) {
-    return std::string(health_reasons::replica_empty);
+    return std::string(group != nullptr && group->is_receiving_snapshot()
+                           ? health_reasons::replica_receiving
+                           : health_reasons::replica_empty);
   }
   if (const StreamHost* const host = facts.jetstream.streams().find(group->log_id());
       host != nullptr && host->state().is_loading()) {
