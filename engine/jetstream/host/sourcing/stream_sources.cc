@@ -98,7 +98,7 @@ void StreamSources::configure() {
   replica_.go_on();
 }
 
-// A work queue refuses a new consumer while an old one has the same subjects.
+// A work queue of nats-server refuses a new consumer while an old one has the same subjects.
 void StreamSources::delete_replaced_consumers() {
   std::erase_if(removed_, [this](const auto& removed) {
     const bool is_needed = std::ranges::any_of(links_, [&removed](const auto& link) {
