@@ -50,14 +50,21 @@ bool has_narrower_reader(const MatchResult& wanted, Focus focus) {
          });
 }
 
+// A stand-in does so while the stream changes its leader.
+bool pauses_publishers(const FlowControl& flow, const Service& service) {
+  return service.kind == ServiceKind::stand_in
+             ? flow.is_closed(startup_gate + service.number)
+             : service.kind == ServiceKind::stream && flow.is_closed(service.number);
+}
+
 // True if the reader is a stream that pauses its publishers. A stream that only observes the
 // deliveries to another reader must not hold that one up.
 [[gnu::noinline]] bool has_congested_stream(const FlowControl& flow, const MatchResult& wanted) {
   const auto is_congested = [&](const Subscription* each) {
     const Subscription& own =
         each->kind == SubscriptionKind::shadow ? *each->shadow->original : *each;
-    return own.kind == SubscriptionKind::service && own.service->kind == ServiceKind::stream &&
-           flow.is_closed(own.service->number) && !has_narrower_reader(wanted, each->focus);
+    return own.kind == SubscriptionKind::service && pauses_publishers(flow, *own.service) &&
+           !has_narrower_reader(wanted, each->focus);
   };
   return std::ranges::any_of(wanted.services, is_congested) ||
          (wanted.has_imported_streams && std::ranges::any_of(wanted.plain, is_congested));

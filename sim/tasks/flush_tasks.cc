@@ -108,6 +108,10 @@ void deliver_into_a_slow_stream(TaskWorld& world) {
     node.slow_disks(milliseconds(200), world.now() + seconds(20));
   }
   add_consumer(world, "C", R"("ack_policy":"none","deliver_subject":"V.copy")");
+  if (world.nodes().size() > 1 && one_in(world, 2)) {
+    world.wait(milliseconds(500));
+    world.api("STREAM.LEADER.STEPDOWN.V");
+  }
   world.eventually(seconds(90), "a stream drops what a consumer delivers to it",
                    [&] { return number_in(world.api("STREAM.INFO.V"), "messages") == count; });
 }

@@ -42,8 +42,10 @@ LeaderRelay::Target& LeaderRelay::find_or_add(GroupId group) {
   std::unique_ptr<Target>& target = targets_[group];
   if (target == nullptr) {
     target = std::make_unique<Target>(group, context_);
+    // Delivery finds the gate by this number, to pace consumers.
+    const auto number = static_cast<std::uint32_t>(target->held.gate() - startup_gate);
     target->stand_in =
-        target->request_stand_in = {{ServiceKind::stand_in, nullptr, 0}, target.get()};
+        target->request_stand_in = {{ServiceKind::stand_in, nullptr, number}, target.get()};
     target->memory.set(sizeof(Target));
   }
   return *target;
