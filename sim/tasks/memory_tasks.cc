@@ -362,7 +362,7 @@ void catch_up_with_a_ring(TaskWorld& world) {
 
 // The follower has dropped the messages that its snapshot lacks when the other servers restart.
 void survive_during_a_transfer(TaskWorld& world) {
-  constexpr std::uint64_t count = 1000;
+  constexpr std::uint64_t count = 1200;  // more than are repaired at a time
   const SubjectOf subject = long_subjects("A", 10, 20);
   world.create_stream("A", R"(,"storage":"memory","max_msgs":)" + number_text(count));
   add_consumer(world, "C", R"("ack_policy":"none")");
@@ -385,9 +385,10 @@ void survive_during_a_transfer(TaskWorld& world) {
     return world.publish({{"A.new", 100}}).stored == 1;
   });
   require(number_in(world.api("STREAM.INFO.A"), "last_seq") < 2 * count, "the transfer has ended");
-  consume(world, "C", 1, false);
-  const std::string info = world.api("STREAM.INFO.A");
-  require(number_in(info, "messages") == 1, "the stream counts messages that it lacks: " + info);
+  const std::uint64_t early = one_in(world, 2) ? 1 : 0;
+  consume(world, "C", early, false);
+  world.wait(seconds(10));  // by then it counts only the messages that it can deliver
+  consume(world, "C", number_in(world.api("STREAM.INFO.A"), "messages") - early, false);
 }
 
 void catch_up_with_a_bucket(TaskWorld& world) {

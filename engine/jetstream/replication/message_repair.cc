@@ -24,6 +24,23 @@ bool is_meant(const MessageTable& messages, std::uint64_t sequence, std::string_
           messages.subject_of(sequence).name() == message->subject);
 }
 
+// A survivor can lack more messages than are asked for at a time.
+void find_next_gap(JetStreamContext& context, StreamTable& streams, LogId log, std::uint64_t from) {
+  constexpr std::uint32_t read_bytes = 65'536;
+  const StreamHost* const home = streams.find(log);
+  if (home == nullptr || from > home->committed()) {
+    return;
+  }
+  context.read(log, from, home->committed(), read_bytes,
+               [&context, &streams](const MessagesRead& read) {
+                 if (StreamHost* const host = streams.find(read.log); host && read.damaged != 0) {
+                   host->replica().damaged().note(read.damaged);
+                 } else if (!read.messages.empty()) {
+                   find_next_gap(context, streams, read.log, read.messages.back().sequence + 1);
+                 }
+               });
+}
+
 }  // namespace
 
 void MessageRepair::want(GroupId group, std::uint64_t sequence) {
@@ -158,6 +175,7 @@ void MessageRepair::note_damaged_there(MemberId from, GroupId group, std::uint64
     if (is_replicated_memory_log(home.log_id()) && home.serves() &&
         home.stream().messages().load_for_removal(sequence)) {
       home.writer().remove_message(sequence, false);
+      find_next_gap(context_, streams_, home.log_id(), sequence + 1);
     }
     home.consumers().pump();
   }

@@ -270,7 +270,9 @@ bool SnapshotDesk::request_repair(GroupId group, Sending& sending, std::uint64_t
   if (home == nullptr || !home->stream().messages().has(sequence)) {
     return false;
   }
-  home->replica().damaged().note(sequence);
+  if (!home->replica().damaged().wait_for(sequence, false).has_value()) {
+    return false;  // no replica has it
+  }
   if (std::exchange(sending.corrupt, sequence) != sequence) {
     sending.corrupt_until = context_.step.now + repair_patience;
   }
