@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 
@@ -17,6 +18,13 @@ class Growth(UpgradeCase):
     def rubus(self, *words):
         return subprocess.run([self.nodes[0].binary, *words], capture_output=True, text=True,
                               timeout=60, check=False)
+
+    def wait_written(self, node, payload):
+        """A follower outside the quorum is current before it has written its entries."""
+        store = pathlib.Path(node.store)
+        sp.wait_until(
+            lambda: any(payload in path.read_bytes() for path in store.rglob("segment.*")),
+            f"{node.name} to write the message")
 
     def unpack(self, fixture):
         shutil.unpack_archive(os.path.join(FIXTURES, fixture + ".tar.xz"), self.workspace.path)
@@ -124,7 +132,8 @@ class Growth(UpgradeCase):
         self.publish(client, "s.x", "purged")
         self.must(client, "STREAM.PURGE.S")
         self.publish(client, "s.x", "later")
-        self.wait_whole(client)
+        for node in nodes:
+            self.wait_written(node, b"later")
         for node in nodes:
             node.kill()
         for node, flags, expected in ((nodes[1], [], {1: "purged", 2: "later"}),
@@ -145,7 +154,7 @@ class Growth(UpgradeCase):
         reply = self.request(client, "s.x", "rollup", b"NATS/1.0\r\nNats-Rollup: all\r\n\r\n",
                              wait_s=sp.DEADLINE_S)
         self.assertEqual(json.loads(reply.payload)["seq"], 2)
-        self.wait_whole(client)
+        self.wait_written(nodes[1], b"Nats-Rollup: all")
         for node in nodes:
             node.kill()
         report = self.rubus("recover", nodes[1].store).stdout
