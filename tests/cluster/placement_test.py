@@ -305,11 +305,6 @@ class Placement(StreamCase):
             self.call(self.client, "STREAM.LEADER.STEPDOWN.S")
             self.publish(self.client, "s.x", "stored")
             self.assertIsNot(self.leader(self.client, "S"), duck)
-        leader = self.leader(self.client, "S")
-        for placement in ({"preferred": duck.name}, {"tags": ["n:2"]}):
-            self.assertEqual(
-                self.call(self.client, "STREAM.LEADER.STEPDOWN.S", placement=placement), 10005)
-        self.assertIs(self.leader(self.client, "S"), leader)
         last_client.sync()
 
     def test_three_replicas_with_a_server_down(self):

@@ -65,7 +65,7 @@ MemberId find_heir(const Replication& shared, const RaftGroup& group,
   for (const MemberId member : group.membership().voters) {
     const CatalogueNode* const node = catalogue.find(member);
     if (member != shared.catalogue().self() && shared.catalogue().is_connected(member) &&
-        !shared.groups().is_stopping(member) && node != nullptr && has_tags(*node, tags)) {
+        node != nullptr && has_tags(*node, tags)) {
       return member;
     }
   }
@@ -84,11 +84,6 @@ bool read_heir(ApiCall& call, const RaftGroup& group, MemberId& to) {
   if (!request.preferred.empty() && to == MemberId()) {
     call.refuse(api_errors::no_suitable_peers.with("preferred server \"" + request.preferred +
                                                    "\" not known"));
-    return false;
-  }
-  if (to != shared.catalogue().self() && shared.groups().is_stopping(to)) {
-    call.refuse(api_errors::no_suitable_peers.with("preferred server \"" + request.preferred +
-                                                   "\" is stopping or impaired"));
     return false;
   }
   const bool is_by_tags = to == MemberId() && !request.tags.empty();
