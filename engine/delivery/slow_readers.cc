@@ -50,7 +50,18 @@ bool has_narrower_reader(const MatchResult& wanted, Focus focus) {
          });
 }
 
-// A stand-in does so while the stream changes its leader.
+// focus_of() ranks every service above a subject such as "orders.>", but a stream with that subject
+// is the reader, on whichever server it is.
+[[gnu::noinline]] bool is_as_narrow_as_streams(const MatchResult& wanted, Focus focus) {
+  const auto is_wider_stream = [focus](const Subscription* each) {
+    const ServiceKind kind = each->service->kind;
+    return (kind == ServiceKind::stream || kind == ServiceKind::stand_in) && each->focus <= focus;
+  };
+  return !wanted.services.empty() && std::ranges::all_of(wanted.services, is_wider_stream) &&
+         !has_narrower_reader(wanted, focus);
+}
+
+// A stand-in pauses publishers while the stream changes its leader.
 bool pauses_publishers(const FlowControl& flow, const Service& service) {
   return service.kind == ServiceKind::stand_in
              ? flow.is_closed(startup_gate + service.number)
@@ -99,7 +110,8 @@ bool Delivery::is_filling(const MatchResult& wanted, const MessageSource& source
            (remote.peer->wire.outbound().size() > most || remote.peer->readers.is_full(remote));
   };
   const auto is_slow_reader = [&](Subscription* subscription) {
-    return is_behind(subscription) && subscription->focus >= focus_of(wanted);
+    return is_behind(subscription) && (subscription->focus >= focus_of(wanted) ||
+                                       is_as_narrow_as_streams(wanted, subscription->focus));
   };
   const auto are_all_slow = [&](const QueueMatch& queue) {
     return !is_observer_queue(queue.name) && std::ranges::all_of(queue.members, is_slow_reader) &&

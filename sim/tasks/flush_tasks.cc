@@ -95,21 +95,22 @@ void stalled_disk(TaskWorld& world) {
   }
 }
 
-// The consumer reads much faster than the other stream's disks write.
+// The consumer reads much faster than the other servers' disks write.
 void deliver_into_a_slow_stream(TaskWorld& world) {
   constexpr std::uint64_t count = 12'000;
   world.create_stream("A");
   world.create_stream("V");
-  if (world.nodes().size() > 1) {
-    move_leader(world, "V", static_cast<std::uint32_t>(draw(world, world.nodes().size())));
-  }
+  const std::uint32_t reader = world.leader_of("A");
+  move_leader(world, "V", (reader + (one_in(world, 3) ? 1 : 0)) % 3);
   publish_many(world, long_subjects("A", 1, 10), count, 2000);
   for (Node& node : world.nodes()) {
-    node.slow_disks(milliseconds(200), world.now() + seconds(20));
+    if (node.number() != reader) {
+      node.slow_disks(milliseconds(100), world.now() + seconds(10));
+    }
   }
   add_consumer(world, "C", R"("ack_policy":"none","deliver_subject":"V.copy")");
-  if (world.nodes().size() > 1 && one_in(world, 2)) {
-    world.wait(milliseconds(500));
+  if (one_in(world, 2)) {
+    world.wait(milliseconds(draw(world, 500)));
     world.api("STREAM.LEADER.STEPDOWN.V");
   }
   world.eventually(seconds(90), "a stream drops what a consumer delivers to it",
@@ -274,7 +275,7 @@ std::vector<Task> flush_tasks() {
   }
   tasks.push_back({.name = "flushes/into_a_stream",
                    .play = deliver_into_a_slow_stream,
-                   .nodes = {1, 3},
+                   .nodes = {3},
                    .store_mib = 128,
                    .has_random_faults = false});
   return tasks;
