@@ -8,7 +8,7 @@ from fields import ABSENT, fields_of
 from model.client import UNKNOWN
 from rule import Case, History, Scope
 
-CLUSTER_ONLY = re.compile(r"\.cluster\.|LEADER_ELECTED|num_replicas")
+CLUSTER_ONLY = re.compile(r"\.cluster\.|\.alternates\.|LEADER_ELECTED|num_replicas")
 API_COUNTS = re.compile(r"api\.(total|errors)")
 
 

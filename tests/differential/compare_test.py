@@ -35,6 +35,12 @@ class Comparison(unittest.TestCase):
         clustered = trace('{"seq":1,"cluster":{"name":"C"}}')
         self.assertIsNotNone(first_difference(PUBLISH, ours, [clustered], [ours]))
 
+    def test_alternates_are_compared_only_with_a_cluster(self):
+        listed, single = trace('{"n":1,"alternates":[{"name":"S"}]}'), trace('{"n":1}')
+        without_leader = [None]
+        self.assertIsNotNone(first_difference(PUBLISH, listed, [single], [listed]))
+        self.assertIsNone(first_difference(PUBLISH, listed, [without_leader], [single]))
+
     def test_an_event_is_missed_although_each_reference_names_it_differently(self):
         references = [[[Message(f"$JS.EVENT.X.JS_SRC_{name}", "$JS.EVENT.>", "", b"", b"")]]
                       for name in "ab"]
