@@ -8,12 +8,12 @@
 #include "engine/accounts/service_step.h"
 #include "engine/base/scratch_text.h"
 #include "engine/delivery.h"
+#include "engine/delivery/mapped_groups.h"
 #include "engine/delivery/stored_subject.h"
 #include "engine/delivery/traced_delivery.h"
 #include "engine/routing/audience.h"
 #include "engine/routing/internal_queues.h"
 #include "engine/routing/reply_address.h"
-#include "engine/routing/subject.h"
 #include "engine/wire/message_line.h"
 
 namespace rubus {
@@ -24,27 +24,6 @@ namespace {
 bool is_permitted_response(const MessageSource& source, const PublishCommand& publish) {
   return publish.origin.kind == OriginKind::output && source.peer == nullptr &&
          (source.via == nullptr || source.via->info == nullptr);
-}
-
-bool matches_any(const std::vector<Subscription*>& subscriptions, std::string_view subject) {
-  return std::ranges::any_of(subscriptions, [subject](const Subscription* each) {
-    return subject_matches(each->subject(), subject);
-  });
-}
-
-// The groups to serve with a peer's message that was mapped from `sent`. The peer has already
-// chosen a way for those that also want the subject that it sent.
-std::vector<std::string_view> queues_after_mapping(const MessageSource& source,
-                                                   std::string_view sent,
-                                                   const MatchResult& wanted) {
-  std::vector<std::string_view> queues(source.queues.begin(), source.queues.end());
-  for (const QueueMatch& queue : wanted.queues) {
-    if (!matches_any(queue.members, sent) && !matches_any(queue.remotes, sent) &&
-        !matches_any(queue.imported, sent)) {
-      queues.push_back(queue.name);
-    }
-  }
-  return queues;
 }
 
 // A leaf returns a message of this hub through an import that the hub has too, as when they share
@@ -59,16 +38,11 @@ bool repeats_own_import(const Options& options, const Account& account, const Me
          account.imports()->imports_from(source.path->before->id, publish.subject);
 }
 
-bool is_group_of_clients(const QueueMatch& queue) {
-  return !is_observer_queue(queue.name) && !is_cluster_queue(queue.name);
-}
-
 bool has_only_groups_of_clients(const MatchResult& wanted) {
   return wanted.fanout() == wanted.queues.size() &&
          std::ranges::all_of(wanted.queues, is_group_of_clients);
 }
 
-// The hub may have chosen that leaf as its only way to a group.
 [[gnu::noinline]] bool pass_on_to_groups(Delivery& delivery, Account& account,
                                          const MessageSource& source, const PublishCommand& publish,
                                          const MatchResult& wanted) {
@@ -85,21 +59,17 @@ bool has_only_groups_of_clients(const MatchResult& wanted) {
 bool Delivery::republish(Account& account, const MessageSource& source, RewrittenPublish& message) {
   MessageSource from = source;
   std::string sent;  // by a peer, if it was mapped
+  const std::uint64_t before_mapping = step_.mapping_choice.state();
   if (!account.mappings.empty()) {
     std::string mapped;
     switch (account.mappings.map(message.command().subject, step_.mapping_choice, mapped)) {
       case MappingOutcome::unmapped:
         break;
       case MappingOutcome::mapped:
-        if (source.hub_copy == HubCopy::other) {
-          return false;  // the chosen server sends what it makes of the message
-        }
         from.hub_copy = source.hub_copy == HubCopy::chosen ? HubCopy::mapped : source.hub_copy;
-        if (source.trace != nullptr && source.via == nullptr) {
+        if (source.trace != nullptr && source.via == nullptr && source.hub_copy != HubCopy::other) {
           source.trace->add_mapping(mapped);
         }
-        // The hub may have chosen another server of this cluster for a group.
-        from.all_queues = from.hub_copy == HubCopy::mapped;
         if (source.peer != nullptr) {
           sent = message.command().subject;
           from.mapped_from = &sent;
@@ -120,9 +90,17 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
   const MatchResult& wanted =
       account.cache().find(account.index(), message.command().subject)->result;
   std::vector<std::string_view> queues;
-  if (!sent.empty() && !from.all_queues && !wanted.queues.empty()) {
-    queues = queues_after_mapping(source, sent, wanted);
+  if (!sent.empty()) {
+    // Only then does every server of a leaf cluster give the message the same name.
+    const bool is_uniform =
+        step_.mapping_choice.state() == before_mapping && source.trace == nullptr;
+    queues = groups_after_mapping(source, sent, wanted, is_uniform);
     from.queues = queues;
+    if (source.hub_copy == HubCopy::other) {  // the chosen server serves all other receivers
+      from.hub_copy = HubCopy::mapped;
+      from.reroutes = 1;
+      return pass_on_to_groups(*this, account, from, message.command(), wanted);
+    }
   }
   return !wanted.empty() && pass_on(account, from, message.command(), wanted);
 }
@@ -160,6 +138,7 @@ bool Delivery::pass_on(Account& account, const MessageSource& source, const Publ
     }
     if (repeats_own_import(*step_.options, account, source, publish) &&
         !has_only_groups_of_clients(wanted)) {
+      // The hub may have chosen that leaf as its only way to a group.
       return pass_on_to_groups(*this, account, source, publish, wanted);
     }
   }

@@ -299,6 +299,37 @@ void share_one_connection(TaskWorld& world) {
   worker.close();
 }
 
+// The first leaf site maps t.old to t.new. Its receivers, and a group that it shares with the hub,
+// get each message once.
+void serve_mapped_groups(TaskWorld& world) {
+  const NetworkPlan plan(world.stage().scenario.seed);
+  std::map<std::string, std::deque<SiteClient>> receivers;
+  for (const std::string subject : {"t.* shared", "t.* local", "t.new renamed", "t.*"}) {
+    for (std::size_t count = subject == "t.*" ? 1 : 1 + world.random().below(3); count > 0;
+         --count) {
+      receivers[subject].emplace_back(world, plan.sites()[1], "guest", subject);
+    }
+  }
+  receivers["t.* shared"].emplace_back(world, plan.sites()[0], "guest", "t.* shared");
+  constexpr std::size_t messages = 20;
+  for (const NetworkPlan::Site& site : plan.sites()) {
+    SiteClient publisher(world, site, "guest", {});
+    world.wait(seconds(2));
+    for (std::size_t count = 0; count < messages; ++count) {
+      publisher.publish("t.old", number_text(count));
+    }
+    world.wait(seconds(1));
+    for (auto& [subject, members] : receivers) {
+      std::size_t copies = 0;
+      for (SiteClient& member : members) {
+        copies += member.take().size();
+      }
+      require(copies == messages, "'" + subject + "' got " + number_text(copies) + " copies of " +
+                                      number_text(messages) + " messages");
+    }
+  }
+}
+
 void draw_network(Scenario& scenario) { NetworkPlan(scenario.seed).shape(scenario); }
 
 // The account "guest" gets JetStream at the hub, and a leaf connection from each site.
@@ -318,6 +349,19 @@ void draw_network_for_workers(Scenario& scenario) {
   };
 }
 
+void draw_network_with_mapping(Scenario& scenario) {
+  draw_network_for_workers(scenario);
+  scenario.configure_node = [configure = scenario.configure_node,
+                             site = NetworkPlan(scenario.seed).sites()[1]](std::uint32_t node,
+                                                                           Options& options) {
+    configure(node, options);
+    if (node >= site.first_node && node < site.first_node + site.nodes) {
+      std::ranges::find(options.accounts, "guest", &AccountOptions::name)->mappings = {
+          {"t.old", {{"t.new", 100, ""}}}};
+    }
+  };
+}
+
 }  // namespace
 
 std::vector<Task> network_tasks() {
@@ -332,6 +376,11 @@ std::vector<Task> network_tasks() {
            .memory_mib = 128,
            .has_random_faults = false,
            .configure = draw_network_for_workers},
+          {.name = "networks/mapped_groups",
+           .play = serve_mapped_groups,
+           .store_mib = 32,
+           .has_random_faults = false,
+           .configure = draw_network_with_mapping},
           {.name = "networks/one_connection",
            .play = share_one_connection,
            .nodes = {3},

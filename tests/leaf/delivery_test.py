@@ -215,6 +215,21 @@ class Groups(SiteCase):
             publisher.pub("t.a")
         self.assertEqual(sum(len(deliveries(each, publisher)) for each in workers), 10)
 
+    def test_a_leaf_cluster_that_maps_a_message_follows_the_choice_of_its_hub(self):
+        if not is_rubus(leaf_case.LEAF):
+            self.skipTest("each server of a nats-server cluster maps its own copy")
+        hub = self.hub(top=self.PLAIN).start()
+        house = self.house(hub, accounts(A='mappings: {"t.a": "t.b"}'), "A", count=3)
+        workers = [node.connect("A").sub("t.>", "1", "crew") for node in (hub, *house[:2])]
+        reader = house[1].connect("A").sub("t.*")
+        publisher = hub.connect("A")
+        for subscriber in (*workers[1:], reader):
+            wait_interest(subscriber, publisher)
+            wait_interest(subscriber, house[2].connect("A"))
+        self.count_copies(publisher, "t.a", workers, 1)
+        reader.sync().take()
+        self.count_copies(publisher, "t.a", [reader], 1)
+
     def test_a_cycle_of_imports_takes_no_message_from_a_group(self):
         self.need_rubus_hub()
         hub = self.hub(top=self.A_TO_B).start()
