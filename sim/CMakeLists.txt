@@ -135,6 +135,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/backup_steps.cc
   tasks/consumer_setting_tasks.cc
   tasks/copy_tasks.cc
+  tasks/corruption_tasks.cc
   tasks/durability_tasks.cc
   tasks/fairness_tasks.cc
   tasks/feature_tasks.cc

@@ -188,13 +188,17 @@ void RaftGroup::on_message(MemberId from, RaftMessage& message) {
 
 void RaftGroup::on_vote_request(MemberId from, std::uint64_t term, const VoteRequest& request) {
   const bool hears_leader = leader_ || (leader().value != 0 && election_.has_recent_contact());
-  if (!is_whole() || (hears_leader && !request.is_handover)) {
+  if ((!is_whole() && from != partner_) || (hears_leader && !request.is_handover)) {
     return;
   }
   if (!request.is_trial && term > state_.term()) {
     enter_term(term);
   }
-  election_.answer(from, term, request);
+  VoteRequest judged = request;
+  if (!is_whole()) {  // what the partner lacks is uncommitted, and this member cannot campaign
+    judged.last = log().last();
+  }
+  election_.answer(from, term, judged);
 }
 
 void RaftGroup::on_leader_message(MemberId from, RaftBody& body) {

@@ -80,6 +80,9 @@ class RaftGroup {
   bool vote_by_decision(std::uint64_t term, MemberId candidate);
   // No other member may be able to lead this term, and this log must have all that is to be kept.
   void lead_by_decision(const Membership& members);
+  // That member and this one are the only voters, so it has every committed entry. It gets this
+  // member's vote before the repair, which needs a leader.
+  void trust_partner(MemberId partner) { partner_ = partner; }
   // Answered by ReadAnswered.
   void read(ReadTicket ticket);
   // The application is about to return to an older state by itself; apply_from() follows.
@@ -231,6 +234,7 @@ class RaftGroup {
   Follower follower_{state_};
   std::optional<Leader> leader_;
   bool has_failed_ = false;
+  MemberId partner_;
 
   // What the application was told last.
   std::uint64_t told_commit_ = 0;

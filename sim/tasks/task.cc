@@ -54,7 +54,7 @@ std::vector<Task> all_tasks() {
                           memory_tasks,    fairness_tasks,     oversized_tasks,
                           access_tasks,    flush_tasks,        leader_tasks,
                           copy_tasks,      durability_tasks,   consumer_setting_tasks,
-                          read_tasks,      restore_tasks}) {
+                          read_tasks,      restore_tasks,      corruption_tasks}) {
     const std::vector<Task> tasks = list();
     all.insert(all.end(), tasks.begin(), tasks.end());
   }

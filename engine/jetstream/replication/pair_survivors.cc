@@ -19,6 +19,22 @@ bool PairSurvivors::must_watch(GroupId id) const {
          std::min(move->members.size(), stream.members.size()) <= 2;
 }
 
+// Only the metadata can tell who votes: the corrupt log may have lost a change of members.
+void PairSurvivors::set_partner(GroupId id) {
+  if (context_.groups->find(id)->is_whole()) {
+    return;
+  }
+  const Catalogue& catalogue = context_.catalogue->certain();
+  const CatalogueStream* const stream = catalogue.find(id);
+  std::vector<MemberId> others;
+  if (stream != nullptr && stream->config.storage == StorageKind::file &&
+      catalogue.find_move(id) == nullptr && catalogue.feature_level() >= feature::pair_survivors) {
+    others = stream->members;
+  }
+  const bool is_pair = std::erase(others, context_.groups->self()) == 1 && others.size() == 1;
+  context_.groups->use(id)->trust_partner(is_pair ? others.front() : MemberId());
+}
+
 // A removed server that still runs hands over by itself.
 bool PairSurvivors::is_lost(MemberId member) const {
   return member != context_.groups->self() &&

@@ -1,4 +1,4 @@
-// PairSurvivors: restarts a file stream of two voters when the other one cannot return.
+// PairSurvivors: restarts a file stream of two voters when the other one is lost or corrupt.
 //
 // Both voters hold every committed entry, so the survivor loses nothing by leading alone. The
 // Reconciler then adds the new replica as usual. See ADR 163.
@@ -21,6 +21,8 @@ class PairSurvivors {
   // Call periodically while must_watch(), with current metadata. True while the group cannot
   // commit. `voted_term` starts at 0 and belongs to the group.
   bool recover(GroupId id, std::uint64_t& voted_term);
+  // Lets a corrupt replica elect the other one. Call with current metadata at each assignment.
+  void set_partner(GroupId id);
   void forget(GroupId id) { offline_.erase(id); }
   // The streams whose survivor is here, but may lack messages.
   std::size_t offline_count() const { return offline_.size(); }

@@ -319,6 +319,7 @@ void Reconciler::bring_in_line(GroupId id) {
   const CatalogueStream* const wanted = catalogue_.certain().find(id);
   const RaftGroup* const known = groups_.find(id);
   survivors_.forget(id);
+  survivors_.set_partner(id);
   if (survivors_.must_watch(id) && survivors_.recover(id, tasks_[id].survivor_term)) {
     return;
   }

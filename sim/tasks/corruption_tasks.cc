@@ -1,0 +1,135 @@
+// Disks that lose chosen messages: repair, elections and readers.
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sim/tasks/memory_steps.h"
+#include "sim/tasks/task.h"
+
+namespace rubus::sim {
+namespace {
+
+constexpr std::string_view fragile_payload = "the payload that a disk loses";
+
+// Stores one message, `count` with that payload, and two more. They are then only on the disks.
+// Small messages share a checksum with their neighbours.
+void store_fragile_messages(TaskWorld& world, std::uint64_t count, std::size_t padding) {
+  const std::string payload = std::string(fragile_payload).append(padding, 'x');
+  store_messages(world, "A.a", 1);
+  for (; count > 0; --count) {
+    require(mentions(world.request("A.a", payload).payload(), R"("seq")"), "a publish fails");
+  }
+  store_messages(world, "A.a", 2);
+  publish_many(world, long_subjects("A.filler", 1), 2000, 1000);  // until there is a checkpoint
+  world.api("STREAM.PURGE.A", R"({"filter":"A.filler.>"})");
+  world.wait(seconds(15));
+  world.restart_all();
+  world.end_faults();
+}
+
+void corrupt_fragile_messages(Node& node) {
+  SimDisk& disk = node.disk(0);
+  for (const DiskFile file : disk.files()) {
+    const std::string bytes = disk.read(file, 0, disk.size_of(file));
+    for (auto at = bytes.find(fragile_payload); at != std::string::npos;
+         at = bytes.find(fragile_payload, at + 1)) {
+      disk.overwrite(file, at, "corrupt!");
+    }
+  }
+}
+
+// Only the leader's disk is corrupt. The follower that it fills then becomes the only good copy.
+void fill_a_follower_from_a_corrupt_leader(TaskWorld& world) {
+  const std::uint64_t count = 1 + world.random().below(300);
+  world.create_stream("A");
+  store_fragile_messages(world, count, one_in(world, 2) ? 0 : 2000);
+  const std::uint32_t leader = world.leader_of("A");
+  const std::uint32_t step = one_in(world, 2) ? 1 : 2;
+  corrupt_fragile_messages(world.nodes()[leader]);
+  world.inject({FaultKind::wipe, {(leader + step) % 3}, {}, 1'000'000, 0});
+  world.end_faults();
+  wait_for_replicas(world, "A");
+  corrupt_fragile_messages(world.nodes()[leader]);
+  corrupt_fragile_messages(world.nodes()[(leader + 2 * step) % 3]);
+  move_leader(world, "A", (leader + step) % 3);
+  add_consumer(world, "C", R"("ack_policy":"none")");
+  consume(world, "C", count + 3, false);
+}
+
+// No replica can read the second of four messages.
+void copy_past_a_corrupt_message(TaskWorld& world) {
+  const bool is_queue = one_in(world, 2);
+  world.create_stream("A", is_queue ? R"(,"retention":"workqueue")" : "");
+  store_fragile_messages(world, 1, 40'000);
+  for (std::uint32_t node = 0; node < world.nodes().size(); ++node) {
+    corrupt_fragile_messages(world.nodes()[node]);
+  }
+  if (!is_queue) {
+    add_consumer(world, "C", R"("ack_policy":"all")");
+    consume(world, "C", 3, false);
+    world.wait(seconds(3));  // deliveries are logged lazily
+    world.restart_all();
+    const std::string info = world.api("CONSUMER.INFO.A.C");
+    require(number_in(info, "num_ack_pending") == 3 && number_in(info, "consumer_seq") == 3,
+            "a skipped message counts as delivered, or acknowledges another: " + info);
+  }
+  world.api("STREAM.CREATE.ALL", one_in(world, 2) ? R"({"name":"ALL","mirror":{"name":"A"}})"
+                                                  : R"({"name":"ALL","sources":[{"name":"A"}]})");
+  world.eventually(seconds(30), "a copy lacks messages, or has too many", [&] {
+    return number_in(world.request("$JS.API.STREAM.INFO.ALL", {}).payload(), "messages") == 3;
+  });
+  world.eventually(seconds(30), "the origin keeps other messages than its retention asks", [&] {
+    return number_in(world.api("STREAM.INFO.A"), "messages") == (is_queue ? 0U : 4U);
+  });
+}
+
+// One of two replicas starts with a corrupt log, so the other cannot be elected without its vote.
+void corrupt_the_log_of_a_pair(TaskWorld& world) {
+  world.api("STREAM.CREATE.A",
+            R"({"name":"A","subjects":["A.>"],"allow_direct":true,"num_replicas":2})");
+  store_messages(world, "A.a", 1 + world.random().below(50));
+  const std::string payload = std::string(fragile_payload).append(2000, 'x');
+  require(mentions(world.request("A.a", payload).payload(), R"("seq")"), "a publish fails");
+  for (int second = 0; second < 15; ++second) {  // or the damage would look like a crash
+    store_messages(world, "A.a", 3);
+    world.wait(seconds(1));
+  }
+  const std::uint64_t count = number_in(world.api("STREAM.INFO.A"), "messages");
+  const std::uint32_t leader = world.leader_of("A");
+  if (one_in(world, 2)) {  // the corrupt replica is then a follower
+    world.api("STREAM.LEADER.STEPDOWN.A");
+    store_messages(world, "A.a", 1);
+  }
+  Node& node = world.nodes()[leader];
+  node.end(false);
+  corrupt_fragile_messages(node);
+  node.start_later(1 + draw(world, 5'000'000));
+  world.end_faults();
+  store_messages(world, "A.a", 1);
+  move_leader(world, "A", leader);
+  add_consumer(world, "C", R"("ack_policy":"none")");
+  const std::uint64_t stored = number_in(world.api("STREAM.INFO.A"), "messages");
+  require(stored > count, "the stream has lost messages");
+  consume(world, "C", stored, false);
+  world.verify("A");
+}
+
+}  // namespace
+
+std::vector<Task> corruption_tasks() {
+  return {{.name = "copies/corrupt_origin",
+           .play = copy_past_a_corrupt_message,
+           .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "copies/corrupt_leader",
+           .play = fill_a_follower_from_a_corrupt_leader,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "copies/corrupt_pair",
+           .play = corrupt_the_log_of_a_pair,
+           .nodes = {3},
+           .store_mib = 32,
+           .has_random_faults = false}};
+}
+
+}  // namespace rubus::sim
