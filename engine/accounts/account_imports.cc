@@ -138,13 +138,14 @@ void AccountImports::add_service(const ServiceImport& import) {
   if (exported == nullptr) {
     return;
   }
-  auto made = std::make_unique<Requests>(
-      Requests{std::move(*rule),
-               exporter,
-               std::make_shared<const ResponseTerms>(ResponseTerms{
-                   exported->response_type, exported->response_threshold, exported->subject}),
-               {},
-               nullptr});
+  auto made =
+      std::make_unique<Requests>(Requests{std::move(*rule),
+                                          exporter,
+                                          std::make_shared<const ResponseTerms>(ResponseTerms{
+                                              exported->response_type, exported->response_threshold,
+                                              exported->subject, import.subject}),
+                                          {},
+                                          nullptr});
   made->allows_trace = exported->allows_trace;
   if (!exported->latency_subject.empty() && exported->response_type == ResponseType::singleton) {
     made->measured = std::make_unique<const ServiceExport>(*exported);
@@ -284,9 +285,11 @@ void AccountImports::erase(const Shadow& shadow) {
 
 // ---- services ----
 
-bool AccountImports::asks(const Account& exporter, std::string_view exported) const {
+bool AccountImports::asks(const Account& exporter, const ResponseTerms& earlier) const {
   return std::any_of(services_.begin(), services_.end(), [&](const auto& each) {
-    return each->exporter == &exporter && each->terms->exported == exported;
+    return each->exporter == &exporter &&
+           (each->terms->exported == earlier.exported ||
+            (!earlier.imported.empty() && is_subset(earlier.imported, each->terms->imported)));
   });
 }
 

@@ -133,7 +133,7 @@ ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_vi
 }
 
 ServiceResponses::Share& ServiceResponses::share_of(const Response& response) {
-  return shares_[ShareKey(response.importer->name(), response.answers_due == 0)];
+  return shares_[{response.importer->name(), response.answers_due == 0, response.terms->threshold}];
 }
 
 void ServiceResponses::list(Key key, const Response& response) {
@@ -166,12 +166,30 @@ void ServiceResponses::count_answer(Key key, Response& response, const PublishCo
 }
 
 void ServiceResponses::forget_oldest() {
-  const auto most = std::max_element(
-      shares_.begin(), shares_.end(),
-      [](const auto& a, const auto& b) { return a.second.units < b.second.units; });
-  ensure(most != shares_.end() && !most->second.expiries.empty(), "units belong to responses");
-  renew_first(most->second);
-  forget(most->second.expiries.begin()->key);
+  std::size_t most_units = 0;
+  Key oldest_of_most = 0;
+  for (auto at = shares_.begin(); at != shares_.end();) {
+    const ShareKey& owner = at->first;
+    std::size_t units = 0;
+    Expiry oldest{Instant::never()};  // by the time of its last message
+    for (; at != shares_.end() && at->first.importer == owner.importer &&
+           at->first.is_answered == owner.is_answered;
+         ++at) {
+      Share& share = at->second;
+      units += share.units;
+      renew_first(share);
+      if (!share.expiries.empty()) {
+        const Expiry first = *share.expiries.begin();
+        oldest = std::min(oldest, {first.deadline - at->first.threshold, first.key});
+      }
+    }
+    if (units > most_units) {
+      most_units = units;
+      oldest_of_most = oldest.key;
+    }
+  }
+  ensure(most_units > 0, "units belong to responses");
+  forget(oldest_of_most);
 }
 
 void ServiceResponses::renew_first(Share& share) {
@@ -200,14 +218,18 @@ void ServiceResponses::forget(Key key) {
   pending_.erase(key);
 }
 
-void ServiceResponses::forget_unasked(const Account& importer) {
+void ServiceResponses::forget_unasked(const Account& changed) {
   std::vector<Key> unasked;
-  for (auto share = shares_.lower_bound(ShareKey(importer.name(), false));
-       share != shares_.end() && share->first.first == importer.name(); ++share) {
-    for (const Expiry& each : share->second.expiries) {
+  for (const auto& [owner, share] : shares_) {
+    if (&changed != &exporter_ && owner.importer != changed.name()) {
+      continue;
+    }
+    for (const Expiry& each : share.expiries) {
       const Response* const found = pending_.find(each.key);
       ensure(found != nullptr, "an expiry entry has its response");
-      if (!importer.imports()->asks(exporter_, found->terms->exported)) {
+      const Account& client = found->is_reversed ? exporter_ : *found->importer;
+      const Account& service = found->is_reversed ? *found->importer : exporter_;
+      if (&client == &changed && !changed.imports()->asks(service, *found->terms)) {
         unasked.push_back(each.key);
       }
     }
@@ -247,6 +269,7 @@ bool ServiceResponses::on_response(const MessageSource& source, const PublishCom
   } else if (!publish.reply.empty() && !is_acknowledgement(publish.reply)) {
     ServiceResponses& back = response.importer->responses(accounts_);
     further = back.expect(exporter_, publish.reply, origin.is_reply_restricted, response.terms);
+    back.pending_.find(*further)->is_reversed = !response.is_reversed;
     origin.is_reply_restricted = false;
     message.set_reply(back.subject_of(*further));
   }
@@ -313,6 +336,7 @@ void ServiceResponses::on_timer() {
     }
     arm(share);
   }
+  erase_if(shares_, [](const auto& each) { return each.second.expiries.empty(); });
 }
 
 // One timer serves all accounts; a deadline that moved later is found too early and armed again.

@@ -4,10 +4,10 @@
 // "_R_.<prefix>.<key>"; what is published on it goes to the asker's reply subject in the asker's
 // account. One answer ends a singleton, an empty message a stream; what nobody answers within the
 // export's threshold is forgotten. There is room for `units_max`; when it is used up, the account
-// that takes most of it loses what it would have to forget first, so that no importer can make the
-// answers of another one vanish. The prefix is drawn once, so one wildcard subscription (that peers
-// are told of) catches all. Invariant: every pending response has one expiry entry, in the share of
-// its importer, not later than its deadline. Source: behaviour of nats-server 2.15.
+// that takes most of it loses the response that has been silent longest, so that no importer can
+// make the answers of another one vanish. The prefix is drawn once, so one wildcard subscription
+// (that peers are told of) catches all. Invariant: every pending response has one expiry entry, in
+// the share of its importer, not later than its deadline. Source: behaviour of nats-server 2.15.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +36,7 @@ struct ResponseTerms {
   ResponseType type = ResponseType::singleton;
   Duration threshold = seconds(120);
   std::string exported;  // subject of the export
+  std::string imported;  // the part of it that the import takes
 };
 
 class ServiceResponses {
@@ -64,8 +65,8 @@ class ServiceResponses {
   static std::pair<const Account*, std::string_view> requester_named_in(Accounts& accounts,
                                                                         std::string_view subject);
   void forget(Key key);
-  // The importing account's imports changed: what it does not import any more is not answered.
-  void forget_unasked(const Account& importer);
+  // That account's imports changed: what it does not import any more is not answered.
+  void forget_unasked(const Account& changed);
 
   // Somebody published on one of the subjects.
   bool on_response(const MessageSource& source, const PublishCommand& publish);
@@ -91,7 +92,7 @@ class ServiceResponses {
     v("responses", pending_.size());
     v("prefix", std::string_view(prefix_));
     for (const auto& [owner, share] : shares_) {
-      v("importer", std::string_view(owner.first));
+      v("importer", std::string_view(owner.importer));
       for (const Expiry& each : share.expiries) {
         v("deadline", each.deadline);
         v("key", each.key);
@@ -108,6 +109,7 @@ class ServiceResponses {
     Instant listed;  // where its expiry entry stands
     bool is_reply_restricted = false;
     std::int64_t answers_due = 1;
+    bool is_reversed = false;  // the service waits: its response had a reply subject
   };
   struct Expiry {
     Instant deadline;
@@ -121,9 +123,14 @@ class ServiceResponses {
     std::size_t units = 0;
   };
 
-  // The importer, and whether its requests have been answered. Those stay until the threshold, so
-  // they have a share of their own and leave half of the units to those that wait.
-  using ShareKey = std::pair<std::string, bool>;
+  // Answered requests stay until the threshold, so they count separately and leave half of the
+  // units to those that wait. Deadlines give the order of age only among equal thresholds.
+  struct ShareKey {
+    std::string importer;
+    bool is_answered = false;
+    Duration threshold;
+    friend auto operator<=>(const ShareKey&, const ShareKey&) = default;
+  };
 
   Share& share_of(const Response& response);
   void list(Key key, const Response& response);

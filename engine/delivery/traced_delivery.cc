@@ -22,7 +22,7 @@ class TraceReturnPath {
         key_(responses_.expect(
             from, trace.destination, false,
             std::make_shared<const ResponseTerms>(ResponseTerms{
-                ResponseType::stream, seconds(10), std::string(trace_response_name)}))),
+                ResponseType::stream, seconds(10), std::string(trace_response_name), {}}))),
         destination_(std::exchange(trace.destination, responses_.subject_of(key_))),
         forwards_(trace.forwards()) {
     message.set_headers(accounts.step.pool,

@@ -280,6 +280,20 @@ TEST(ServiceImport, whoever_asks_without_end_loses_answers_of_its_own_and_of_nob
   EXPECT_EQ(stage.take('b'), "");
 }
 
+TEST(ServiceImport, a_full_table_drops_old_requests_before_new_ones_with_a_short_threshold) {
+  AccountStage stage(exporter_and_importer());
+  stage.send('a', "SUB q.> 9\r\nSUB short 8\r\n");
+  const std::string reply(3000, 'z');
+  const std::size_t units = 1 + reply.size() / ServiceResponses::unit_bytes;
+  ask_in_vain(stage, 'b', reply, ServiceResponses::units_max / units + 10);
+  stage.shard.advance(milliseconds(5));
+  stage.send('b', "SUB rep 2\r\nPUB short rep 1\r\nx\r\n");
+  const std::string answer = "PUB " + word_of(stage.take('a'), 3) + " 2\r\nok\r\n";
+  ask_in_vain(stage, 'b', reply, 10);
+  stage.send('a', answer);
+  EXPECT_EQ(stage.take('b'), "MSG rep 2 2\r\nok\r\n");
+}
+
 TEST(ServiceImport, long_reply_subjects_take_more_of_the_room) {
   AccountStage stage(exporter_and_importer());
   stage.send('a', "SUB q.> 9\r\n");
@@ -411,6 +425,40 @@ TEST(AccountReload, services_come_and_go_and_others_keep_their_answers) {
   EXPECT_EQ(stage.take('c'), "MSG rep 2 1\r\nc\r\n");
   EXPECT_EQ(stage.send('b', "PUB q.b rep 1\r\nx\r\n"),
             "HMSG rep 2 35 35\r\nNATS/1.0 503\r\nNats-Subject: q.b\r\n\r\n\r\n");
+}
+
+TEST(AccountReload, an_answer_outlives_a_change_of_the_export_only_if_it_is_still_imported) {
+  for (const std::string subject : {">", "q.*", "q.other"}) {
+    std::vector<AccountOptions> accounts = exporter_and_importer();
+    accounts[1].service_imports = {{"A", "q.b", "", false}};
+    AccountStage stage(accounts);
+    stage.send('a', "SUB q.> 9\r\n");
+    stage.send('b', "SUB rep 2\r\nPUB q.b rep 1\r\nx\r\n");
+    const std::string answer = "PUB " + word_of(stage.take('a'), 3) + " 1\r\nb\r\n";
+    accounts[0].service_exports.resize(1);
+    accounts[0].service_exports[0].subject = subject;
+    accounts[1].service_imports.push_back({"A", "q.other", "", false});
+    stage.reload(accounts);
+    stage.send('a', answer);
+    EXPECT_EQ(stage.take('b'), subject == "q.other" ? "" : "MSG rep 2 1\r\nb\r\n") << subject;
+  }
+}
+
+TEST(AccountReload, the_reply_to_an_answer_depends_on_the_imports_of_the_first_requester) {
+  for (const bool is_revoked : {false, true}) {
+    std::vector<AccountOptions> accounts = exporter_and_importer();
+    accounts[1].service_exports = accounts[0].service_exports;
+    accounts[0].service_imports = {{"B", "short", "at.b", false}};
+    AccountStage stage(accounts);
+    stage.send('a', "SUB q.> 9\r\nSUB back 8\r\n");
+    stage.send('b', "SUB rep 2\r\nPUB q.b rep 1\r\nx\r\n");
+    stage.send('a', "PUB " + word_of(stage.take('a'), 3) + " back 1\r\ny\r\n");
+    const std::string reply = "PUB " + word_of(stage.take('b'), 3) + " 1\r\nz\r\n";
+    accounts[is_revoked ? 1 : 0].service_imports.clear();
+    stage.reload(accounts);
+    stage.send('b', reply);
+    EXPECT_EQ(stage.take('a'), is_revoked ? "" : "MSG back 8 1\r\nz\r\n");
+  }
 }
 
 TEST(AccountReload, an_account_that_is_new_can_export_and_import) {
