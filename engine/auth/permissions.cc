@@ -153,8 +153,15 @@ void PermissionSet::remember_reply(std::string_view reply, Instant now, MemoryBu
   if (reply_memory_ == nullptr) {
     reply_memory_ = std::make_unique<MemoryCharge>(memory, MemoryUse::replies);
   }
-  if (is_reply_table_full(memory)) {
-    prune_replies(now, memory);
+  const bool is_full = is_reply_table_full(memory);
+  if (is_full || ++added_since_pruning_ > expiry_interval) {
+    // A full table loses a quarter, so that the cost is spread.
+    const std::size_t kept = is_full ? replies_.size() * 3 / 4 : replies_.size();
+    added_since_pruning_ = 0;
+    forget_expired_replies(now);
+    if (replies_.size() > kept) {
+      forget_oldest_replies(replies_.size() - kept);
+    }
   }
   const auto [place, is_new] = replies_.try_emplace(std::string(reply), Reply{now, 0, false});
   place->second = {now, 0, is_restricted || place->second.is_restricted};
@@ -188,28 +195,33 @@ PermissionSet::Replies::iterator PermissionSet::forget_reply(Replies::iterator r
   return replies_.erase(reply);
 }
 
-// First what may no longer be used; if all may, an old quarter, so that the cost is spread.
-void PermissionSet::prune_replies(Instant now, const MemoryBudget& memory) {
-  ensure(responses_.has_value(), "replies are remembered only with allow_responses");
+void PermissionSet::forget_expired_replies(Instant now) {
+  ensure(replies_.empty() || responses_.has_value(), "only allow_responses remembers replies");
   for (auto at = replies_.begin(); at != replies_.end();) {
     const bool used_up =
         responses_->messages_max >= 0 && at->second.used >= responses_->messages_max;
     at = used_up || is_expired(at->second, now) ? forget_reply(at) : std::next(at);
   }
-  if (!is_reply_table_full(memory)) {
-    return;
+}
+
+// Of the answered or the unanswered requests, whichever are more. Answered ones stay until they
+// expire if several responses are allowed, and must not displace a slow request.
+void PermissionSet::forget_oldest_replies(std::size_t count) {
+  const auto is_answered = [](const auto& each) { return each.second.used > 0; };
+  const bool are_answered =
+      2 * std::ranges::count_if(replies_, is_answered) >= std::ssize(replies_);
+  std::vector<Instant> times;
+  for (const auto& each : replies_) {
+    if (is_answered(each) == are_answered) {
+      times.push_back(each.second.remembered);
+    }
   }
-  std::vector<Instant> ages;
-  ages.reserve(replies_.size());
-  for (const auto& [subject, reply] : replies_) {
-    ages.push_back(reply.remembered);
-  }
-  const auto quarter = ages.begin() + static_cast<std::ptrdiff_t>(ages.size() / 4);
-  std::nth_element(ages.begin(), quarter, ages.end());
-  std::size_t leaving = (replies_.size() + 3) / 4;  // many may share the quarter's age
-  for (auto at = replies_.begin(); at != replies_.end() && leaving > 0;) {
-    const bool leaves = at->second.remembered <= *quarter;
-    leaving -= leaves ? 1 : 0;
+  count = std::min(count, times.size());
+  const auto last = times.begin() + static_cast<std::ptrdiff_t>(count - 1);
+  std::nth_element(times.begin(), last, times.end());
+  for (auto at = replies_.begin(); at != replies_.end() && count > 0;) {
+    const bool leaves = is_answered(*at) == are_answered && at->second.remembered <= *last;
+    count -= leaves ? 1 : 0;
     at = leaves ? forget_reply(at) : std::next(at);
   }
 }

@@ -66,6 +66,8 @@ class PermissionSet {
   // A message with `reply` was delivered: with allow_responses the reply becomes publishable.
   void remember_reply(std::string_view reply, Instant now, MemoryBudget& memory,
                       bool is_restricted = true);
+  // Call periodically, or an idle client keeps memory that all reply tables share.
+  void forget_expired_replies(Instant now);
   // False only for a remembered reply that all of its requesters may publish to.
   bool is_reply_restricted(std::string_view subject) const;
 
@@ -76,7 +78,8 @@ class PermissionSet {
 
  private:
   static constexpr std::size_t cached_verdicts_max = 256;
-  static constexpr std::size_t replies_max = 4096;
+  static constexpr std::size_t replies_max = 32'768;
+  static constexpr std::size_t expiry_interval = 4096;  // in remembered replies
   static constexpr std::size_t reply_overhead = 96;
   static constexpr std::size_t reply_bytes_min = 16'384;  // even if the budget admits none
 
@@ -89,7 +92,7 @@ class PermissionSet {
   bool lists_permit(std::string_view subject) const;
   bool is_expired(const Reply& reply, Instant now) const;
   bool is_reply_table_full(const MemoryBudget& memory) const;
-  void prune_replies(Instant now, const MemoryBudget& memory);
+  void forget_oldest_replies(std::size_t count);
   using Replies = SortedMap<std::string, Reply>;
   Replies::iterator forget_reply(Replies::iterator reply);
 
@@ -104,6 +107,7 @@ class PermissionSet {
   std::optional<ResponsePermission> responses_;
   LookupMap<std::string, bool> verdicts_;
   Replies replies_;
+  std::size_t added_since_pruning_ = 0;
   std::unique_ptr<MemoryCharge> reply_memory_;  // from the first reply on
 };
 

@@ -180,6 +180,9 @@ Duration ClientSession::ping_interval() const {
 
 void ClientSession::on_ping_timer() {
   const Limits& limits = context_.step.options->limits;
+  if (permissions_ != nullptr) {
+    permissions_->forget_expired_replies(context_.step.now);
+  }
   if (is_throttled_ || phase_ == Phase::checking) {
     wire_.keepalive.on_input(context_.step.now);  // its PONG could not be read
     wire_.arm_ping(ping_interval());

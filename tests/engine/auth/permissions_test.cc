@@ -141,11 +141,33 @@ TEST(Permissions, remembered_replies_are_bounded) {
   Permissions permissions;
   permissions.responses = ResponsePermission{1, seconds(100)};
   PermissionSet set(permissions);
-  for (int reply = 0; reply < 6000; ++reply) {
+  for (int reply = 0; reply < 40'000; ++reply) {
     set.remember_reply("r." + std::to_string(reply), Instant{reply}, memory);
   }
-  EXPECT_FALSE(set.may_respond("r.0", Instant{6000}));
-  EXPECT_TRUE(set.may_respond("r.5999", Instant{6000}));
+  EXPECT_FALSE(set.may_respond("r.0", Instant{40'000}));
+  EXPECT_TRUE(set.may_respond("r.20000", Instant{40'000}));
+  EXPECT_TRUE(set.may_respond("r.39999", Instant{40'000}));
+}
+
+TEST(Permissions, answered_requests_displace_no_slow_one_and_leave_when_they_expire) {
+  BlockPool pool;
+  MemoryBudget memory(pool);
+  Permissions permissions;
+  permissions.responses = ResponsePermission{10, seconds(100)};
+  PermissionSet set(permissions);
+  const auto answer = [&](int count, Instant now) {
+    for (int reply = 0; reply < count; ++reply) {
+      const std::string subject = std::to_string(now.nanoseconds + reply);
+      set.remember_reply(subject, now, memory);
+      ASSERT_TRUE(set.may_respond(subject, now));
+    }
+  };
+  set.remember_reply("slow", {}, memory);
+  answer(40'000, Instant{1});
+  EXPECT_TRUE(set.may_respond("slow", Instant{2}));
+  const std::uint64_t full = memory.state();
+  answer(5000, Instant{} + seconds(200));
+  EXPECT_LT(memory.state(), full / 4);
 }
 
 }  // namespace
