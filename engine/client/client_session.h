@@ -65,7 +65,9 @@ class ClientSession : public ClientConnection {
   std::size_t subscriptions() const { return by_sid_.size(); }
   ConnectionRecord record() const;
   bool wants_echo() const { return connect_.echo; }
-  // It has published to a queue group elsewhere, so a rerouted message may be its own.
+  // Without echo: it has published to a queue group on another server or shard.
+  bool has_published_to_group = false;
+  // And it was a member of that group, or has joined one since. A rerouted message may be its own.
   bool may_get_own_message = false;
   void log(LogLevel level, std::string_view text) const;
 

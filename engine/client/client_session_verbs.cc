@@ -404,6 +404,7 @@ void ClientSession::on_subscribe(SubscribeCommand command) {
     send_error("maximum subscriptions exceeded");
     return;
   }
+  may_get_own_message = may_get_own_message || (has_published_to_group && !command.queue.empty());
   if (by_sid_.find(command.sid) == nullptr) {
     if (!is_valid_subject(command.subject)) {
       send_error("Invalid Subject");

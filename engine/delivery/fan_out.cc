@@ -234,7 +234,7 @@ void sort_queues(const FanOut& fan) {
 // Whether this shard chooses a member of the group.
 bool is_due(const FanOut& fan, std::string_view queue) {
   const MessageSource& source = fan.source;
-  if (source.peer == nullptr || source.all_queues) {
+  if (source.peer == nullptr) {
     return true;
   }
   if (source.queues.size() > unsorted_queues_max) [[unlikely]] {
@@ -281,7 +281,7 @@ bool offer_remote(const FanOut& fan, const QueueMatch& queue, Choice wanted, std
       if (ClientConnection* const from = fan.source.client;
           from != nullptr && from->protocol() == ClientProtocol::nats &&
           !is_observer_queue(queue.name)) {
-        static_cast<ClientSession*>(from)->may_get_own_message = true;
+        note_publisher_to_group(static_cast<ClientSession&>(*from), queue);
       }
       count_if_output(fan, *remote);
       fan.step.reached.mark(Reached::queue_served_remotely);

@@ -29,7 +29,7 @@ inline bool has_way(const MessageSource& source, const QueueMatch* queue) {
   const auto is_senders = [&source](const Subscription* each) { return each->peer == source.peer; };
   return !queue->members.empty() || !queue->imported.empty() ||
          !std::ranges::all_of(queue->remotes, is_senders) ||
-         (source.path == nullptr && !source.all_queues &&
+         (source.path == nullptr &&
           std::ranges::find(source.queues, queue->name) == source.queues.end());
 }
 

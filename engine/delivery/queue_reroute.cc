@@ -1,5 +1,7 @@
 #include "engine/delivery/queue_reroute.h"
 
+#include <algorithm>
+
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
 #include "engine/delivery/route_backlog.h"
@@ -20,16 +22,27 @@ bool refuses_echo(const Subscription* member) {
   if (member->session == nullptr || member->session->protocol() != ClientProtocol::nats) {
     return false;
   }
-  const auto& client = static_cast<const ClientSession&>(*member->session);
-  return client.may_get_own_message && !client.wants_echo();
+  return static_cast<const ClientSession&>(*member->session).may_get_own_message;
 }
 
 }  // namespace
 
+void note_publisher_to_group(ClientSession& publisher, const QueueMatch& queue) {
+  if (publisher.wants_echo()) {
+    return;
+  }
+  const auto is_own = [&publisher](const Subscription* each) {
+    return each->session == &publisher;
+  };
+  publisher.has_published_to_group = true;
+  publisher.may_get_own_message =
+      publisher.may_get_own_message || std::ranges::any_of(queue.members, is_own);
+}
+
 bool reroute_for_queue(StepContext& step, Account& account, const MessageSource& source,
                        const PublishCommand& publish, const QueueMatch& queue) {
-  if (source.reroutes == reroutes_max || source.all_queues || source.via != nullptr ||
-      source.trace != nullptr || is_cluster_queue(queue.name)) {
+  if (source.reroutes == reroutes_max || source.via != nullptr || source.trace != nullptr ||
+      is_cluster_queue(queue.name)) {
     return false;
   }
   MessageSource copy;

@@ -9,6 +9,11 @@
 
 namespace rubus {
 
+class ClientSession;
+
+// Its message goes to the group on another server or shard, and could be rerouted back.
+void note_publisher_to_group(ClientSession& publisher, const QueueMatch& queue);
+
 // Call after the message has been forwarded to the links that want it.
 bool reroute_for_queue(StepContext& step, Account& account, const MessageSource& source,
                        const PublishCommand& publish, const QueueMatch& queue);

@@ -41,7 +41,6 @@ struct MessageSource {
   HubCopy hub_copy = HubCopy::none;
   ImportedStreams imported_streams = ImportedStreams::due;
   LeaderScope scope = LeaderScope::any;
-  bool all_queues = false;    // the subject was mapped here: every group is served here
   std::uint8_t reroutes = 0;  // above 0, only the listed groups get it: see queue_reroute.h
   OriginNumber origin = 0;    // leaf cluster that published it in this account
   OriginNumber hub = 0;       // that sent it, if it could circle through that hub's imports

@@ -243,6 +243,25 @@ class Queues(Traffic):
         got += payloads(deliveries(staying, self.a, leaving))
         self.assertEqual(sorted(got), [b"%03d" % number for number in range(200)])
 
+    def test_a_member_without_echo_takes_over_although_it_has_published_to_another_group(self):
+        if len({node.binary for node in self.nodes}) > 1:
+            self.skipTest("nats-server would give a rerouted copy to plain subscribers too")
+        ((_, leaving),) = self.members(0, 1, 0)
+        staying = self.nodes[2].connect("x", echo=False)
+        self.addCleanup(staying.close)
+        staying.sub(self.subject, "q", "crew")
+        self.b.sub(f"{self.subject}.other", "o", "others")
+        wait_interest(self.b, staying)
+        for client in self.all:
+            wait_interest(staying, client)
+        staying.pub(f"{self.subject}.other").sync()
+        leaving.send("UNSUB q 1\r\n")
+        leaving.sync()
+        self.a.send("".join(f"PUB {self.subject} 3\r\n{number:03}\r\n" for number in range(200)))
+        got = payloads(deliveries(leaving, self.a))
+        got += payloads(deliveries(staying, self.a, leaving))
+        self.assertEqual(sorted(got), [b"%03d" % number for number in range(200)])
+
     def test_members_of_the_own_node_and_of_others_share_by_number(self):
         shares = self.shares(self.members(1, 3, 0), self.a, 800)
         self.assertGreater(shares[0], 100, shares)
