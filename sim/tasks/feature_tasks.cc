@@ -10,6 +10,7 @@
 #include "engine/base/text_number.h"
 #include "engine/text/go_text.h"
 #include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
 
 namespace rubus::sim {
 namespace {
@@ -462,6 +463,46 @@ void publish_fast_batches(TaskWorld& world) {
   std::ranges::for_each(batches, check_fast_batch);
 }
 
+// ---- message ids --------------------------------------------------------------------------------
+
+// A follower is away while the duplicate window is raised, and until the old one has ended.
+void raise_the_duplicate_window(TaskWorld& world) {
+  constexpr std::uint64_t count = 600;  // enough memory for an idle stream to release the ids
+  const auto publish_all = [&world](std::uint32_t node) {
+    LoadConnection publisher(world.stage(), world.nodes()[node], "a publisher", "acks");
+    for (std::uint64_t number = 0; number < count; ++number) {
+      publisher.publish_with_id("A.a", "acks", std::string(200, 'i') + number_text(number), {});
+    }
+    std::uint64_t acks = 0;
+    world.eventually(seconds(3), "publishes get no answer", [&] {
+      publisher.flush();
+      publisher.read([&acks](const Frame& /*frame*/) { ++acks; });
+      return acks == count;
+    });
+    publisher.close();
+  };
+  world.create_stream("A", R"(,"duplicate_window":8000000000)");
+  const std::uint32_t leader = world.leader_of("A");
+  const std::uint32_t absent = (leader + 1 + static_cast<std::uint32_t>(draw(world, 2))) % 3;
+  publish_all(leader);
+  world.wait(milliseconds(500));
+  const FaultKind kind = one_in(world, 2) ? FaultKind::freeze : FaultKind::partition;
+  world.inject({kind, {absent}, {}, 12'000'000, 0});
+  LoadConnection owner(world.stage(), world.nodes()[leader], "the owner", "unused");
+  world.wait(seconds(3));  // for a meta leader
+  owner.publish("$JS.API.STREAM.UPDATE.A", "unused",
+                R"({"name":"A","subjects":["A.>"],"allow_direct":true,"num_replicas":3,)"
+                R"("duplicate_window":3600000000000})");
+  owner.flush();
+  world.wait(seconds(12));
+  owner.close();
+  world.end_faults();
+  move_leader(world, "A", absent);
+  publish_all(absent);
+  const std::string info = world.api("STREAM.INFO.A");
+  require(number_in(info, "messages") == count, "a retry was stored again: " + info);
+}
+
 void add_tenant(Scenario& scenario) {
   scenario.links.emplace_back().returns = true;
   scenario.users[0].account = "APP";  // beside other accounts, the global one has no JetStream
@@ -485,6 +526,10 @@ std::vector<Task> feature_tasks() {
        .configure = add_zones},
       {.name = "features/opt_start_time", .play = start_at_a_time},
       {.name = "features/sample_freq", .play = sample_acks},
+      {.name = "features/longer_window",
+       .play = raise_the_duplicate_window,
+       .nodes = {3},
+       .has_random_faults = false},
       {.name = "features/fast_batch", .play = publish_fast_batches},
   };
 }

@@ -1,5 +1,7 @@
 #include "engine/jetstream/host/message_id_quota.h"
 
+#include <algorithm>
+
 #include "engine/base/text_number.h"
 
 namespace rubus {
@@ -39,10 +41,14 @@ bool MessageIdQuota::admits(const StreamLog& log, std::size_t bytes, WallTime ti
 }
 
 // Monotonic time decides, so no id goes early whatever this replica's wall clock says.
-void MessageIdQuota::release_if_idle() {
+void MessageIdQuota::release_if_idle(const StreamLog& log) {
   const bool is_worth_it = charge_.bytes() > stream_id_bytes_min ||
                            step_.memory.used(MemoryUse::message_ids) > shared_limit() / 2;
-  if (is_worth_it && step_.now >= added_at_ + stream_.config().duplicate_window) {
+  const bool has_expired = step_.now >= added_at_ + stream_.config().duplicate_window;
+  expired_at_ = has_expired ? std::min(expired_at_, step_.now) : Instant::never();
+  // The window may have been raised while this replica was away. What it reads first after a pause
+  // is old news.
+  if (is_worth_it && has_expired && log.is_current_at(expired_at_ + seconds(1))) {
     stream_.message_ids().clear();
     update();
   }

@@ -28,11 +28,12 @@ class MessageIdQuota {
     if (stream_.message_ids().last_sequence() != last_sequence_) {
       last_sequence_ = stream_.message_ids().last_sequence();
       added_at_ = step_.now;
+      expired_at_ = Instant::never();
     }
     charge_.set(stream_.message_ids().bytes());
   }
   // Only a new message removes expired ids, so an idle stream would hold the quota for ever.
-  void release_if_idle();
+  void release_if_idle(const StreamLog& log);
 
  private:
   std::uint64_t shared_limit() const;
@@ -41,8 +42,9 @@ class MessageIdQuota {
   const Account& account_;
   Stream& stream_;
   MemoryCharge charge_;
-  std::uint64_t last_sequence_ = 0;  // of the newest id
-  Instant added_at_;                 // when this replica stored or restored it
+  std::uint64_t last_sequence_ = 0;        // of the newest id
+  Instant added_at_;                       // when this replica stored or restored it
+  Instant expired_at_ = Instant::never();  // when it found that all ids had expired
   std::uint64_t refused_ = 0;
   Instant next_log_;
 };

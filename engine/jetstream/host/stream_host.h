@@ -106,7 +106,7 @@ class StreamHost {
   void on_durable(std::uint64_t index);
   void on_timer();
   void end_round();
-  void release_idle_ids() { replica_.state_.usage().id_quota().release_if_idle(); }
+  void release_idle_ids() { replica_.state_.usage().id_quota().release_if_idle(log()); }
   std::uint64_t held_reply_bytes() const {
     return replica_.replies_.bytes() + replica_.writer_.republisher().bytes();
   }

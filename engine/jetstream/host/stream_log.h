@@ -77,6 +77,14 @@ class StreamLog {
     return !has_followers() || 2 * (1 + std::ranges::count_if(group_->followers(), is_heard)) >
                                    static_cast<std::int64_t>(voters());
   }
+  // True if this replica has applied what was committed at `time`, or needs no other to commit.
+  bool is_current_at(Instant time) const {
+    if (group_ == nullptr || is_leader()) {
+      return !has_followers() || (context_.step.now >= time && hears_quorum());
+    }
+    return context_.groups->kept_up_at(group_->id()) >= time &&
+           group_->applied() >= group_->commit();
+  }
   // Starts a ReadIndex round. Requires has_followers().
   void confirm_leadership(ReadTicket ticket) { use_group().read(ticket); }
   // Asks for a leadership transfer at the end of the round. False if no member can take over.
