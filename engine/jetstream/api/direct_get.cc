@@ -180,7 +180,7 @@ class DirectGet : public std::enable_shared_from_this<DirectGet> {
            (is_batch() || next_ == 0 || next_ != request_.sequence);
   }
 
-  // No other leader exists while a majority answers this one within the election timeout.
+  // Recent answers of a majority stand in for ReadIndex, at a risk that ADR 102 states.
   void confirm(StreamHost& home) {
     StreamReplica& replica = home.replica();
     std::uint64_t index = 0;
