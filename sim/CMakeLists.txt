@@ -145,8 +145,8 @@ add_library(rubus_sim_tasks STATIC
   tasks/memory_tasks.cc
   tasks/mqtt_stream_tasks.cc
   tasks/mqtt_tasks.cc
-  tasks/network_plan.cc
-  tasks/network_tasks.cc
+  tasks/networks/network_plan.cc
+  tasks/networks/network_tasks.cc
   tasks/operator_tasks.cc
   tasks/outage_tasks.cc
   tasks/oversized_tasks.cc

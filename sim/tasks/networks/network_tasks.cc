@@ -10,7 +10,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/routing/audience.h"
-#include "sim/tasks/network_plan.h"
+#include "sim/tasks/networks/network_plan.h"
 #include "sim/tasks/task.h"
 #include "sim/world/load_connection.h"
 

@@ -1,4 +1,4 @@
-#include "sim/tasks/network_plan.h"
+#include "sim/tasks/networks/network_plan.h"
 
 #include <algorithm>
 #include <optional>
