@@ -194,11 +194,7 @@ void RaftGroup::on_vote_request(MemberId from, std::uint64_t term, const VoteReq
   if (!request.is_trial && term > state_.term()) {
     enter_term(term);
   }
-  VoteRequest judged = request;
-  if (!is_whole()) {  // what the partner lacks is uncommitted, and this member cannot campaign
-    judged.last = log().last();
-  }
-  election_.answer(from, term, judged);
+  election_.answer(from, term, request);
 }
 
 void RaftGroup::on_leader_message(MemberId from, RaftBody& body) {

@@ -93,7 +93,7 @@ def is_known_search(seeker, texts):
     if kind != "sim":
         return kind in PROGRAMS
     usage = source_text("sim/commands/help.cc", texts)
-    tasks = [name for path in glob.glob("sim/tasks/*.cc", root_dir=ROOT)
+    tasks = [name for path in glob.glob("sim/tasks/**/*.cc", root_dir=ROOT, recursive=True)
              for name in re.findall(r'\.name = "(.+?)"', source_text(path, texts))]
     return all(f"{word} " in usage if word.startswith("--") else
                word.isdigit() or any(word in task for task in tasks) for word in words)
