@@ -47,8 +47,9 @@ void MessageIdQuota::release_if_idle(const StreamLog& log) {
   const bool has_expired = step_.now >= added_at_ + stream_.config().duplicate_window;
   expired_at_ = has_expired ? std::min(expired_at_, step_.now) : Instant::never();
   // The window may have been raised while this replica was away. What it reads first after a pause
-  // is old news.
-  if (is_worth_it && has_expired && log.is_current_at(expired_at_ + seconds(1))) {
+  // is old news. Yet a replica without a leader must not keep the quota from all other streams.
+  const bool is_needed = step_.memory.used(MemoryUse::message_ids) > shared_limit() / 8 * 7;
+  if (is_worth_it && has_expired && (is_needed || log.is_current_at(expired_at_ + seconds(1)))) {
     stream_.message_ids().clear();
     update();
   }
