@@ -187,7 +187,12 @@ bool PermissionSet::is_reply_restricted(std::string_view subject) const {
 
 bool PermissionSet::is_reply_table_full(const MemoryBudget& memory) const {
   const std::uint64_t bytes = reply_memory_->bytes();
-  return replies_.size() >= replies_max || (bytes > reply_bytes_min && !memory.admits_reply(bytes));
+  // A table cannot shrink another, so large ones may grow only into the first quarter of the share.
+  constexpr std::size_t large_table = 4096;
+  return replies_.size() >= replies_max ||
+         (replies_.size() >= large_table &&
+          !memory.admits_reply(3 * memory.used(MemoryUse::replies))) ||
+         (bytes > reply_bytes_min && !memory.admits_reply(bytes));
 }
 
 PermissionSet::Replies::iterator PermissionSet::forget_reply(Replies::iterator reply) {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
+
 namespace rubus::test {
 namespace {
 
@@ -147,6 +149,23 @@ TEST(Permissions, remembered_replies_are_bounded) {
   EXPECT_FALSE(set.may_respond("r.0", Instant{40'000}));
   EXPECT_TRUE(set.may_respond("r.20000", Instant{40'000}));
   EXPECT_TRUE(set.may_respond("r.39999", Instant{40'000}));
+}
+
+TEST(Permissions, hung_workers_leave_memory_for_the_replies_of_another) {
+  BlockPool pool;
+  MemoryBudget memory(pool);
+  memory.set_limit(160U << 20U);
+  Permissions permissions;
+  permissions.responses = ResponsePermission{1, seconds(100)};
+  std::deque<PermissionSet> workers;
+  const auto subject = [](int number) { return std::string(24, 'r') + std::to_string(number); };
+  for (const int count : {15'000, 15'000, 15'000, 15'000, 15'000, 15'000, 15'000, 15'000, 2000}) {
+    PermissionSet& worker = workers.emplace_back(permissions);
+    for (int number = 0; number < count; ++number) {
+      worker.remember_reply(subject(number), Instant{number}, memory);
+    }
+  }
+  EXPECT_TRUE(workers.back().may_respond(subject(0), Instant{2000}));
 }
 
 TEST(Permissions, answered_requests_displace_no_slow_one_and_leave_when_they_expire) {
