@@ -78,8 +78,10 @@ void Delivery::pass_on_rerouted(Account& account, const MessageSource& source,
   wanted.peers.clear();
   wanted.services.clear();
   wanted.has_imported_streams = false;
-  for (QueueMatch& queue : wanted.queues) {
-    std::erase_if(queue.members, refuses_echo);
+  if (source.origin == 0) {  // or the publisher is behind a leaf connection
+    for (QueueMatch& queue : wanted.queues) {
+      std::erase_if(queue.members, refuses_echo);
+    }
   }
   pass_on(account, source, publish, wanted);
 }
