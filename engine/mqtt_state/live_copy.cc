@@ -53,7 +53,9 @@ void cancel_stored_mark(BlockPool& pool, RewrittenPublish& message) {
 
 StoredFor read_stored_mark(const StepContext& step, const Account& account,
                            const PublishCommand& publish) {
-  if (!has_stored_mark(publish)) {
+  // A stream stores the mark, and its consumers deliver under the subject that it is bound to.
+  if (!has_stored_mark(publish) ||
+      (publish.origin.kind <= OriginKind::output && publish.reply.starts_with("$JS.ACK."))) {
     return {};
   }
   const std::string_view value =

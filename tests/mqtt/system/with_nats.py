@@ -83,6 +83,18 @@ def reading_a_stream_publishes_nothing(t):
 
 
 @case5()
+def a_consumer_delivers_stored_wills_and_retained_messages(t):
+    first, _, last = t.start(3)
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["home.*"], "num_replicas": 3})
+    device = t.connect(node=first, will=p.Will("home/state", "gone"))
+    device.publish("home/lamp", "on", 0, retain=True).publish("home/lamp", "off").drop()
+    reader = t.connect(node=last).subscribe("queue/lamp")
+    t.broker.api("CONSUMER.CREATE.S.C", {"stream_name": "S", "config": {
+        "name": "C", "deliver_subject": "queue.lamp", "ack_policy": "none"}})
+    reader.receives("on", "off", "gone")
+
+
+@case5()
 def hash_gets_only_its_own_replies_and_is_no_responder(t):
     t.start()
     watcher, asker = t.connect().subscribe("#"), t.connect().subscribe("#")
