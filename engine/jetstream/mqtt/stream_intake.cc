@@ -126,6 +126,9 @@ void StreamIntake::store(StreamHost& host, const Key& key, std::string_view mess
   // The gateway sends the rest again.
   for (Publish publish; host.log().has_room() && !host.is_busy() && decoder.next(publish);) {
     batch.errors.push_back(store_message(host, publish, feature_level(context_)));
+    if (publish.packet_id != 0 && !batch.errors.back().empty()) {
+      break;  // the client will resend its later messages, so the gateway cancels them
+    }
   }
   host.replica().flush_lazy_entries();
   batch.index = host.log().last();

@@ -169,6 +169,18 @@ def refused_packet_id_is_free_after_a_crash(t):
 
 
 @case5()
+def a_stream_stores_nothing_behind_a_refused_message_of_mqtt_3(t):
+    t.start(3)
+    t.broker.api("STREAM.CREATE.S", {"name": "S", "subjects": ["s"], "max_msg_size": 100})
+    for number in range(3):
+        bridge = t.connect(version=4)
+        bridge.send(*(bridge.encode.publish("s", payload, 1, 1 + index)
+                      for index, payload in enumerate(["x" * 200, *"abcdefghij"]))).closed()
+        t.connect().publish("s", "fence")
+        equal(t.broker.api("STREAM.INFO.S")["state"]["messages"], number + 1)
+
+
+@case5()
 def expired_message_in_flight_gives_way_to_a_fresh_one(t):
     t.start(mqtt="max_queued_messages: 1")
     subscriber, publisher = t.persistent().subscribe(t / "a"), t.connect()

@@ -23,8 +23,10 @@ void StreamWrites::add(const StateMessage& message, const Outcome& outcome, Tick
   if (found == queues_.end()) {
     found = queues_.emplace(outcome.stream, std::make_unique<Queue>()).first;
   }
+  // Any packet id makes the stream's leader end the batch if it refuses this message.
+  const std::uint16_t packet_id = is_repeated ? 1 : 0;
   found->second->writes.push_back(
-      {ticket, encode(Publish{message, 0, outcome.token}), is_repeated});
+      {ticket, encode(Publish{message, packet_id, outcome.token}), is_repeated});
   found->second->metadata_index = std::max(found->second->metadata_index, outcome.metadata_index);
 }
 
