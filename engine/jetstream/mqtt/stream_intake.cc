@@ -123,11 +123,14 @@ void StreamIntake::store_waiting() {
 void StreamIntake::store(StreamHost& host, const Key& key, std::string_view messages) {
   Batch& batch = *batches_[key];
   Decoder decoder(messages);
+  SortedSet<std::uint16_t> refused;  // clients that will repeat their messages from there on
   // The gateway sends the rest again.
   for (Publish publish; host.log().has_room() && !host.is_busy() && decoder.next(publish);) {
-    batch.errors.push_back(store_message(host, publish, feature_level(context_)));
+    batch.errors.push_back(refused.contains(publish.packet_id)
+                               ? "an earlier message was refused"
+                               : store_message(host, publish, feature_level(context_)));
     if (publish.packet_id != 0 && !batch.errors.back().empty()) {
-      break;  // the client will resend its later messages, so the gateway cancels them
+      refused.insert(publish.packet_id);
     }
   }
   host.replica().flush_lazy_entries();

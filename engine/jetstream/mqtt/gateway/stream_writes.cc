@@ -23,8 +23,10 @@ void StreamWrites::add(const StateMessage& message, const Outcome& outcome, Tick
   if (found == queues_.end()) {
     found = queues_.emplace(outcome.stream, std::make_unique<Queue>()).first;
   }
-  // Any packet id makes the stream's leader end the batch if it refuses this message.
-  const std::uint16_t packet_id = is_repeated ? 1 : 0;
+  // If the leader refuses a message with a packet id, it skips the later ones with that id. Two
+  // connections seldom share one, and then both repeat their messages.
+  const auto packet_id =
+      static_cast<std::uint16_t>(is_repeated ? 1 + ticket.connection % 65'535 : 0);
   found->second->writes.push_back(
       {ticket, encode(Publish{message, packet_id, outcome.token}), is_repeated});
   found->second->metadata_index = std::max(found->second->metadata_index, outcome.metadata_index);
