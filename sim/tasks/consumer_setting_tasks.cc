@@ -10,6 +10,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/text_number.h"
@@ -345,10 +346,41 @@ void count_down_displaced(TaskWorld& world) {
   require(counts == "43210", "the deliveries have the pending counts " + counts);
 }
 
+// Last deliveries time out one after another, during a step-down with slow commits.
+void exhaust_during_a_step_down(TaskWorld& world) {
+  constexpr std::size_t count = 60;
+  world.create_stream("S");
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
+            R"("ack_wait":1000000000,"max_deliver":1}})");
+  store_messages(world, "S.job", count);
+  world.subscribe("out");
+  world.subscribe("$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.S.C");
+  for (std::size_t job = 0; job < count; ++job) {
+    world.send({"$JS.API.CONSUMER.MSG.NEXT.S.C", "out", {}, "1"});
+    world.wait(milliseconds(10));
+  }
+  world.wait(milliseconds(400 + draw(world, 300)));
+  for (std::uint32_t node = 0; node < 3; ++node) {
+    world.inject({FaultKind::slow, {node, (node + 1) % 3}, {}, 1'000'000, 20'000});
+  }
+  world.api("STREAM.LEADER.STEPDOWN.S");
+  world.wait(seconds(6));
+  const auto advisories = std::ranges::count_if(world.take_received(), [](const Frame& frame) {
+    return frame.subject.starts_with("$JS.EVENT.");
+  });
+  require(std::cmp_equal(advisories, count),
+          std::to_string(advisories) + " advisories for " + number_text(count) + " messages");
+}
+
 }  // namespace
 
 std::vector<Task> consumer_setting_tasks() {
-  return {{.name = "settings/order_by", .play = keep_order_per_key},
+  return {{.name = "settings/max_deliver",
+           .play = exhaust_during_a_step_down,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "settings/order_by", .play = keep_order_per_key},
           {.name = "settings/new_order", .play = change_order},
           {.name = "settings/dead_letter", .play = move_dead_letters},
           {.name = "settings/lost_dead_letters", .play = purge_waiting_dead_letters},

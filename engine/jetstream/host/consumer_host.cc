@@ -13,6 +13,12 @@ namespace rubus {
 
 namespace {
 
+// Whether deliveries may pass their ack deadline here. A successor may have confirmed their acks,
+// or would announce the exhausted ones again because this leader can no longer log them.
+bool may_time_out(StreamReplica& home) {
+  return home.serves() && !home.is_paused() && !home.replies().may_be_deposed();
+}
+
 // Includes one pending message.
 constexpr std::uint64_t consumer_fixed_bytes = 3328;
 
@@ -56,7 +62,7 @@ void ConsumerHost::note_activity() {
 }
 
 void ConsumerHost::ask(std::string_view body, std::string_view reply) {
-  if (home_.serves() && !home_.replies().may_be_deposed()) {
+  if (may_time_out(home_)) {
     consumer_->pending().collect_due(now());
   }
   feed_.on_pull(pulls_.empty());
@@ -265,7 +271,7 @@ bool ConsumerHost::on_timer() {
   if (is_shut_down_) {
     return true;
   }
-  if (!home_.replies().may_be_deposed()) {  // or a successor may have confirmed their acks
+  if (may_time_out(home_)) {
     consumer_->pending().collect_due(now());
   }
   pulls_.on_timer();
