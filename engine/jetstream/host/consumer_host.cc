@@ -316,11 +316,12 @@ Duration ConsumerHost::overdue() {
 
 // ---- delivery -----------------------------------------------------------------------------------
 
+// A paused stream's consumers set no deadline, so they must be visited if the transfer fails.
 bool ConsumerHost::is_idle() const {
   const bool lacks_client = is_unheard_ || (!config().is_push() && pulls_.empty());
   return (lacks_client || !consumer_->has_next()) && consumer_->unread().displaced().empty() &&
-         !feed_.is_delayed() && home_.serves() && home_.log().durable() >= begins_at_ &&
-         (mover_ == nullptr || consumer_->leaving().empty());
+         !feed_.is_delayed() && home_.serves() && !home_.is_paused() &&
+         home_.log().durable() >= begins_at_ && (mover_ == nullptr || consumer_->leaving().empty());
 }
 
 void ConsumerHost::pump() {
