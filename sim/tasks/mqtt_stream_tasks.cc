@@ -146,6 +146,40 @@ void leave_unacknowledged_messages(TaskWorld& world) {
   successor.disconnect();
 }
 
+// The device reconnects while the other servers hang. Its will is stored only after the outage.
+void return_during_an_outage(TaskWorld& world) {
+  constexpr std::uint64_t returned = 2;
+  const MqttSettings settings{
+      .id = "device", .is_persistent = one_in(world, 2), .will = {"queue/a", 9, 1, true}};
+  MqttDevice device(world, settings);
+  MqttDevice successor(world, settings);
+  const auto server = static_cast<std::uint32_t>(draw(world, 3));
+  device.server = successor.server = &world.nodes()[server];
+  device.connect();
+  world.create_stream("queue");
+  device.report("queue/a", 1, 1);
+  world.inject({FaultKind::freeze, {(server + 1) % 3, (server + 2) % 3}, {}, 8'000'000, 0});
+  for (int second = 0; second < 5; ++second) {
+    world.wait(seconds(1));
+    device.stay_connected();
+  }
+  if (one_in(world, 2)) {
+    device.disconnect();
+    world.wait(milliseconds(draw(world, 200)));
+  }
+  successor.send({"queue/a", returned, 0, true});
+  for (int second = 0; second < 15; ++second) {
+    world.wait(seconds(1));
+    successor.stay_connected();
+  }
+  world.end_faults();
+  const Numbers stored = read_stream(world);
+  require(stored.back() == returned || std::ranges::count(stored, 9) == 0,
+          "a stream ends with the will of a device that has returned:" + to_text(stored));
+  device.disconnect();
+  successor.disconnect();
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_stream_tasks() {
@@ -153,6 +187,7 @@ std::vector<Task> mqtt_stream_tasks() {
       {.name = "features/mqtt_stream_outage", .play = publish_through_an_outage, .nodes = {3}},
       {.name = "features/mqtt_stream_order", .play = mix_qos_levels, .store_mib = 16},
       {.name = "features/mqtt_stream_disconnect", .play = leave_before_a_crash, .nodes = {3}},
+      {.name = "features/mqtt_stream_return", .play = return_during_an_outage, .nodes = {3}},
       {.name = "features/mqtt_stream_handover",
        .play = leave_unacknowledged_messages,
        .nodes = {3}},

@@ -151,9 +151,14 @@ Verdict BatchExecutor::backfill(const Backfill& request) {
   if (router_.times().is_outdated(message.subject, time, request.seen_sequence)) {
     return Verdict::outdated;
   }
+  const bool was_overtaken = router_.times().ends_with_will_after(message.subject, time.at);
   const Verdict verdict = router_.route(message, {Router::Kind::will, nullptr, time});
   if (verdict == Verdict::done || is_routed(verdict)) {
     router_.broadcast(message, verdict, {}, Router::Kind::will);
+    // Streams and NATS subscribers had this message before the will. It follows on the same path.
+    if (was_overtaken) {
+      log_.apply(WillFired{{}, request.message, is_routed(verdict)});
+    }
   }
   return verdict;
 }

@@ -270,7 +270,10 @@ void Lifecycle::publish_wills() {
   for (; !wills.empty() && log_.has_passed(will_barriers_.front()); will_barriers_.pop_front()) {
     const WillFired& fired = wills.front();
     const Session* const session = log_.table.find(fired.client_id);
-    const bool is_outdated = inherited_wills_ > 0 && session != nullptr && session->is_connected();
+    // An entry without a client id repeats a status, which a later one may have replaced by now.
+    const bool is_outdated =
+        inherited_wills_ > 0 &&
+        (fired.client_id.empty() || (session != nullptr && session->is_connected()));
     inherited_wills_ -= inherited_wills_ > 0 ? 1U : 0U;
     if (StateMessage will; !is_outdated && decode(fired.message, will)) {
       std::string headers;

@@ -17,7 +17,7 @@ void RetainedTimes::note(std::string_view subject, const PublishTime& time, bool
       find_stored(subject) != nullptr) {
     notes_.erase(subject);
   } else {
-    notes_.set(subject, {time, is_will});
+    notes_.set(subject, {time, is_will, log_.context.step.now});
   }
 }
 
@@ -25,7 +25,7 @@ void RetainedTimes::note(std::string_view subject, const PublishTime& time, bool
 void RetainedTimes::note_refused(std::string_view subject, const PublishTime& time) {
   if (notes_.find(subject) == nullptr && is_outdated(subject, time, 0) &&
       !is_outdated(subject, {time.at + prompt_within, 0, 0}, 0)) {
-    notes_.set(subject, {time, false});
+    notes_.set(subject, {time, false, log_.context.step.now});
   }
 }
 
@@ -54,6 +54,10 @@ bool RetainedTimes::is_stored_from(std::string_view subject, std::uint64_t seque
 bool RetainedTimes::ends_with_will(std::string_view subject) const {
   const Note* const known = notes_.find(subject);
   return known != nullptr && known->is_will;
+}
+
+bool RetainedTimes::ends_with_will_after(std::string_view subject, Instant at) const {
+  return ends_with_will(subject) && notes_.find(subject)->noted_at > at;
 }
 
 }  // namespace rubus::mqtt_state

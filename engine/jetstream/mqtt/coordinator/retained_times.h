@@ -38,11 +38,14 @@ class RetainedTimes {
   bool is_stored_from(std::string_view subject, std::uint64_t sequence) const;
   // Whether the topic's last message is known to be a will.
   bool ends_with_will(std::string_view subject) const;
+  // Whether that will was stored after `at`.
+  bool ends_with_will_after(std::string_view subject, Instant at) const;
 
  private:
   struct Note {
     PublishTime time;
     bool is_will = false;
+    Instant noted_at;
   };
 
   const StreamSubject* find_stored(std::string_view subject) const;
