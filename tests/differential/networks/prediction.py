@@ -52,7 +52,7 @@ class Copy:
         for (kind, _), before, after in zip(self.path, places, places[1:], strict=False):
             if kind in ("service", "republish"):
                 steps.append((before, after))
-            elif kind == "stream" and before[2] != after[2]:
+            elif kind in ("stream", "mapping") and before[2] != after[2]:
                 steps.append(after[2])
         return tuple(steps)
 
@@ -168,14 +168,15 @@ class Prediction:
         return is_second
 
     def answer(self, receiver, copy):
-        """A stream import carries no answer back, unless it leads to the requester's account."""
+        """A stream import carries no answer back, unless it leads to the account that it left."""
         steps = [kind for kind, _ in copy.path]
         if not self.probe.is_request or "republish" in steps:
             return
         if "stream" not in steps:
             self.add(ANSWER + receiver, copy)
-        elif any(account == self.probe.account
-                 for _, account, _ in (*copy.visited, copy.place)[steps.index("stream") + 1:]):
+            return
+        left, *later = (*copy.visited, copy.place)[steps.index("stream"):]
+        if any(account == left[1] for _, account, _ in later):
             self.add(ANSWER + receiver, dataclasses.replace(copy, is_optional=True))
 
     def add(self, receiver, copy):
