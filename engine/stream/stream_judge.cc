@@ -168,9 +168,10 @@ std::uint64_t Stream::last_sequence_on(std::string_view pattern) const {
     const StreamSubject* const subject = messages_.subjects().find(pattern);
     return subject == nullptr || trims_.empties(*subject) ? 0 : subject->last;
   }
-  if (trims_.find(Trim::Kind::purge) == nullptr) {
+  if (const std::vector patterns{std::string(pattern)};
+      trims_.find_purge_of_last(messages_.subjects(), patterns, false) == nullptr) {
     // PublishAdmission has waited for this search, so it usually finds a finished result.
-    return MessageFilter(messages_, {std::string(pattern)}).last(SearchPace::at_once).value_or(0);
+    return MessageFilter(messages_, patterns).last(SearchPace::at_once).value_or(0);
   }
   std::uint64_t last = 0;
   messages_.subjects().for_each_matching(pattern, [&](const StreamSubject& subject) {

@@ -129,10 +129,14 @@ bool find_expected_sequence(const Stream& stream, const PublishCommand& publish)
   if (!has_wildcard(pattern)) {
     return true;
   }
-  if (stream.trims().find(Trim::Kind::purge) != nullptr) {  // then it walks the subjects at once
-    return stream.messages().subjects().size() <= walked_subjects_max;
+  const std::vector patterns{std::string(pattern)};
+  const SubjectTable& subjects = stream.messages().subjects();
+  if (stream.trims().find_purge_of_last(subjects, patterns, false) == nullptr) {
+    return MessageFilter(stream.messages(), patterns).last().has_value();
   }
-  return MessageFilter(stream.messages(), {std::string(pattern)}).last().has_value();
+  // The verdict then walks the matching subjects at once.
+  const auto go_on = [](const StreamSubject& /*subject*/) { return true; };
+  return subjects.for_each_matching(pattern, go_on, walked_subjects_max + 1) <= walked_subjects_max;
 }
 
 }  // namespace rubus

@@ -15,11 +15,21 @@ bool is_large_purge(const MessageTable& messages, const PurgeCommand& command) {
   if (!command.has_filter()) {
     return command.keep < messages.messages() - atomic_removal_max;
   }
-  if (has_wildcard(command.filter)) {
-    return true;
-  }
   // Each message of a subject may need a page of its own. The history of a key stays below this.
   constexpr std::uint64_t scattered_removal_max = 128;
+  if (has_wildcard(command.filter)) {
+    constexpr std::uint64_t examined_max = 512;
+    std::uint64_t matches = 0;
+    const auto add = [&matches](const StreamSubject& subject) {
+      matches += subject.messages;
+      return matches <= scattered_removal_max;
+    };
+    // Counting down `keep` visits every message between the matches.
+    return command.keep > 0 ||
+           messages.subjects().for_each_matching(command.filter, add, examined_max) ==
+               examined_max ||
+           matches > scattered_removal_max;
+  }
   const StreamSubject* const subject = messages.subjects().find(command.filter);
   return subject != nullptr &&
          subject->messages - std::min(subject->messages, command.keep) > scattered_removal_max;

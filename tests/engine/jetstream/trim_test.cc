@@ -266,6 +266,29 @@ TEST_F(Trimming, APublishPassesAPurgeAndSeesItsKeyAsPurged) {
   expect_messages(9001);
 }
 
+TEST_F(Trimming, AWildcardConditionPassesAPurgeOfOtherSubjects) {
+  fill();
+  for (int run_number = 0; run_number < 6; ++run_number) {
+    std::string bytes;
+    for (int number = run_number * 500; number < (run_number + 1) * 500; ++number) {
+      bytes += "PUB s.order." + std::to_string(number) + ".placed 1\r\nx\r\n";
+    }
+    run(bytes);
+  }
+  const auto purge = [](const std::string& filter) {
+    return publish("$JS.API.STREAM.PURGE.S", "inbox.api", R"({"filter":")" + filter + "\"}");
+  };
+  const auto expecting = [](const std::string& sequence, const std::string& pattern) {
+    const std::string name = "Nats-Expected-Last-Subject-Sequence";
+    return name + ": " + sequence + "\r\n" + name + "-Subject: " + pattern;
+  };
+  EXPECT_TRUE(has(after_publish(purge("s.2"), expecting("12008", "s.order.7.*")), "purged"));
+  // A purge of one order is too small for the background, so its answer comes first.
+  EXPECT_FALSE(has(after_publish(purge("s.order.8.*"), expecting("0", "s.order.8.*")), "purged"));
+  EXPECT_TRUE(has(after_publish(purge("s.order.>"), expecting("0", "s.order.9.*")), "purged"));
+  expect_messages(9003);
+}
+
 TEST_F(Trimming, AFullStreamNeitherRefusesNorDiscardsWhileAPurgeMakesSpace) {
   for (const std::string discard : {"new", "old"}) {
     fill(R"(,"max_msgs":12000,"discard":")" + discard + '"');
