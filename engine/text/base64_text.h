@@ -32,10 +32,21 @@ std::string encode_digits(const Bytes& bytes, std::string_view alphabet, unsigne
   return text;
 }
 
-// The standard alphabet, padded: how JSON carries the bytes of messages.
-inline std::string base64_text(std::string_view bytes) {
-  std::string text = encode_digits(bytes, base64_standard_alphabet, 6);
-  text.append((4 - text.size() % 4) % 4, '=');
+// The standard alphabet, padded: how JSON carries the bytes of messages. `quote` surrounds it.
+inline std::string base64_text(std::string_view bytes, std::string_view quote = {}) {
+  std::string text((bytes.size() + 2) / 3 * 4 + 2 * quote.size(), '=');
+  char* out = text.data() + quote.copy(text.data(), quote.size());
+  const auto* in = reinterpret_cast<const unsigned char*>(bytes.data());
+  const char* const digits = base64_standard_alphabet.data();
+  for (std::size_t left = bytes.size() / 3; left > 0; --left, in += 3, out += 4) {
+    const unsigned group = unsigned{in[0]} << 16U | unsigned{in[1]} << 8U | in[2];
+    out[0] = digits[group >> 18U];
+    out[1] = digits[group >> 12U & 63U];
+    out[2] = digits[group >> 6U & 63U];
+    out[3] = digits[group & 63U];
+  }
+  encode_digits(bytes.substr(bytes.size() / 3 * 3), base64_standard_alphabet, 6).copy(out, 3);
+  quote.copy(text.data() + text.size() - quote.size(), quote.size());
   return text;
 }
 

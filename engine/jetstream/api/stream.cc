@@ -278,7 +278,7 @@ void write_message(JsonWriter& json, std::uint64_t sequence, const MessageView& 
     json.text("hdrs", base64_text(message.headers()));
   }
   if (!message.payload().empty()) {  // base64 needs no escapes
-    json.literal("data", '"' + base64_text(message.payload()) + '"');
+    json.literal("data", base64_text(message.payload(), "\""));
   }
   json.text("time", go_time_text(message.time));
   json.end_object();
