@@ -70,7 +70,7 @@ class ServedStream : public MessageSource {
         message.headers.starts_with("NATS/1.0") && message.headers.ends_with("\r\n\r\n");
     if (!answer.problem.empty()) {
       problem_ = answer.problem;
-    } else if (number < next_ || !is_valid_literal(message.subject) ||
+    } else if (number < next_ || !is_valid_subject(message.subject) ||
                !(message.headers.empty() || has_headers)) {
       problem_ = "message " + std::to_string(number) + " is malformed and cannot be published";
     } else if (number <= last_) {

@@ -259,6 +259,15 @@ class Copy(StreamCase):
         self.assertIn("Copied 2 messages", self.copy(origin, server, "S"))
         self.assertEqual(self.streams(server)[0]["state"]["messages"], 2)
 
+    def test_a_stored_subject_with_a_wildcard_token_is_copied(self):
+        origin, server = self.serve_both()
+        self.ask(origin, "stream", "add", "S", "--subjects", "s.>")
+        with socket.create_connection(("127.0.0.1", origin.port), sp.DEADLINE_S) as client:
+            client.sendall(b'CONNECT {"pedantic":false}\r\nPUB s.* 3\r\ntea\r\n')
+            sp.wait_until(lambda: self.streams(origin)[0]["state"]["messages"] == 1, "the message")
+        self.assertIn("Copied 1 messages", self.copy(origin, server, "S"))
+        self.assertIn('on "s.*"', self.ask(server, "stream", "get", "S", "1"))
+
     def test_a_copy_that_would_mix_or_miss_messages_is_refused(self):
         origin, server = self.serve_both()
         for each in (origin, server):
