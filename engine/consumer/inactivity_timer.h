@@ -1,7 +1,7 @@
 // InactivityTimer: decides when a consumer has been unused for its `inactive_threshold`.
 //
 // Nothing reports that a client has unsubscribed, so the timer polls, and counts from the first
-// poll that finds no client. It can expire a quarter of the threshold late, but never early.
+// poll that finds no client. Unless postponed, it expires at most a quarter of the threshold late.
 #pragma once
 
 #include <algorithm>
@@ -18,6 +18,9 @@ class InactivityTimer {
     had_client_ = has_client;
   }
 
+  // A client may exist that cannot be seen yet. The idle time keeps counting.
+  void postpone(Instant until) { not_before_ = until; }
+
   bool has_expired(const Consumer& consumer, Instant now, bool has_client) {
     const Duration threshold = consumer.config().inactive_threshold;
     if (has_client || had_client_) {
@@ -27,18 +30,19 @@ class InactivityTimer {
       // A client may work on a message until its deadline without a word.
       idle_from_ = std::max(idle_from_, consumer.pending().last_deadline());
     }
-    return now >= idle_from_ + threshold;
+    return now >= std::max(idle_from_ + threshold, not_before_);
   }
 
   Instant next_check(Duration threshold) const {
     if (threshold <= Duration()) {
       return Instant::never();
     }
-    return idle_from_ + (had_client_ ? threshold / 4 : threshold);
+    return had_client_ ? idle_from_ + threshold / 4 : std::max(idle_from_ + threshold, not_before_);
   }
 
  private:
   Instant idle_from_;
+  Instant not_before_;
   bool had_client_ = false;
 };
 

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "engine/base/sorted.h"
+#include "engine/base/time.h"
 #include "engine/routing/interest.h"
 #include "engine/seam/input.h"
 
@@ -39,6 +40,15 @@ class PeerLinks {
   void join(PeerLink& link);
   void leave(PeerLink& link);
   const std::vector<PeerLink*>& all() const { return links_; }
+
+  // A route or a leaf connection was closed for its silence. The clients behind it may still be
+  // connected, and their subscriptions return with the next link (ADR 121).
+  void note_silent_peer(Instant now) { silent_at_ = now; }
+  // Whether that may still happen to a subscription that could exist at `since`.
+  bool may_regain_interest(Instant since, Instant now) const {
+    constexpr Duration return_within = seconds(60);
+    return silent_at_.has_value() && since <= *silent_at_ && now < *silent_at_ + return_within;
+  }
 
   // Some other shard of the process lags.
   bool has_full_sibling() const;
@@ -74,6 +84,7 @@ class PeerLinks {
   };
 
   std::vector<PeerLink*> links_;
+  std::optional<Instant> silent_at_;
   std::deque<ConnectionId> syncing_clients_;  // oldest first; a client waits for one ping at a time
   SortedMap<std::string, OriginNumber> origin_numbers_;
   std::vector<Origin> origins_;  // by number - 1

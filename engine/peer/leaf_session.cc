@@ -322,6 +322,9 @@ void LeafSession::on_ping_timer(const Timer& timer) {
     return;
   }
   ++context_.step.counters.stale_leafs;
+  if (is_silent) {
+    context_.links.note_silent_peer(context_.step.now);
+  }
   reason_ = CloseReason::stale_connection;
   link_.log(LogLevel::error, "Stale Connection");
   link_.send_error("Stale Connection");

@@ -280,6 +280,9 @@ void RouteSession::on_ping_timer(const Timer& timer) {
   if (is_silent || (is_due && link_.wire.keepalive.on_timer(now, Duration{}, cluster.ping_max) ==
                                   KeepaliveVerdict::stale)) {
     ++context_.step.counters.stale_routes;
+    if (is_silent) {
+      context_.links.note_silent_peer(now);
+    }
     context_.step.reached.mark(Reached::route_stale);
     link_.send_error("Stale Connection");
     close("Stale Connection", !is_silent);

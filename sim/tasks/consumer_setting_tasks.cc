@@ -16,6 +16,7 @@
 #include "engine/base/text_number.h"
 #include "sim/client/stream_words.h"
 #include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
 
 namespace rubus::sim {
 namespace {
@@ -373,10 +374,53 @@ void exhaust_during_a_step_down(TaskWorld& world) {
           std::to_string(advisories) + " advisories for " + number_text(count) + " messages");
 }
 
+// A step-down waits for a server that hangs, while the relay holds a worker's ack and its pull.
+void work_through_a_failed_step_down(TaskWorld& world) {
+  world.create_stream("S");
+  wait_for_replicas(world, "S");
+  store_messages(world, "S.job", 2);
+  const std::uint32_t leader = world.leader_of("S");
+  const std::uint32_t hung = (leader + 1) % 3;
+  LoadConnection worker(world.stage(), world.nodes()[(leader + 2) % 3], "worker",
+                        "worker,$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.>");
+  const std::string settings = R"("ack_policy":"explicit","ack_wait":1000000000,"max_deliver":1)";
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C",)" + settings + "}}");
+  world.api("CONSUMER.CREATE.S.W", R"({"stream_name":"S","config":{"name":"W",)"
+                                   R"("deliver_policy":"new","inactive_threshold":500000000}})");
+  worker.publish("$JS.API.CONSUMER.MSG.NEXT.S.W", "worker", "1");
+  worker.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "worker", "2");
+  worker.flush();
+  world.wait(milliseconds(100 + draw(world, 300)));
+  std::vector<std::string> acks;
+  worker.read([&acks](const Frame& frame) { acks.emplace_back(frame.reply); });
+  require(acks.size() == 2, "a worker gets no jobs");
+  world.inject({FaultKind::freeze, {hung}, {}, 3'000'000, 0});
+  worker.publish("$JS.API.STREAM.LEADER.STEPDOWN.S", "unheard",
+                 R"({"placement":{"preferred":"node)" + number_text(hung) + "\"}}");
+  worker.flush();
+  world.wait(milliseconds(200));
+  worker.publish(acks.front(), {}, "+ACK");
+  worker.flush();
+  world.wait(seconds(8));
+  std::uint64_t advisories = 0;
+  worker.read([&advisories](const Frame& frame) {
+    advisories += frame.subject.starts_with("$JS.EVENT.") ? 1U : 0U;
+  });
+  require(advisories == 1, number_text(advisories) + " advisories for one unacknowledged job");
+  require(number_in(world.api("STREAM.INFO.S"), "consumer_count") == 2,
+          "a consumer with a waiting pull request counts as inactive");
+  worker.close();
+}
+
 }  // namespace
 
 std::vector<Task> consumer_setting_tasks() {
-  return {{.name = "settings/max_deliver",
+  return {{.name = "settings/failed_step_down",
+           .play = work_through_a_failed_step_down,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "settings/max_deliver",
            .play = exhaust_during_a_step_down,
            .nodes = {3},
            .has_random_faults = false},

@@ -268,6 +268,28 @@ void pull_through_lost_routes(TaskWorld& world) {
   sender.close();
 }
 
+// The subscriber of an ephemeral consumer stays connected to a server that loses its routes.
+void subscribe_through_lost_routes(TaskWorld& world) {
+  world.create_stream("S");
+  const auto cut = static_cast<std::uint32_t>(draw(world, 3));
+  LoadConnection reader(world.stage(), world.nodes()[cut], "reader", "reader");
+  world.wait(milliseconds(500));
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"name":"C","deliver_subject":"reader"}})");
+  const std::int64_t outage_us = 7'000'000 + draw(world, 30'000'000);
+  world.inject(
+      {one_in(world, 2) ? FaultKind::freeze : FaultKind::partition, {cut}, {}, outage_us, 0});
+  world.wait(microseconds(outage_us) + seconds(5));
+  store_messages(world, "S.a", 1);
+  world.wait(seconds(1));
+  bool has_message = false;
+  reader.read([&has_message](const Frame& /*frame*/) { has_message = true; });
+  require(has_message, "an outage ends the consumer of a client that stays connected");
+  reader.close();
+  world.eventually(seconds(70), "an unused consumer stays",
+                   [&] { return number_in(world.api("STREAM.INFO.S"), "consumer_count") == 0; });
+}
+
 // What a client sends to its server while that does not run is stored, in order (ADR 171).
 void publish_into_a_pause(TaskWorld& world) {
   world.create_stream("S");
@@ -422,6 +444,7 @@ std::vector<Task> outage_tasks() {
       {.name = "outages/deleted", .play = return_with_a_deleted_stream, .nodes = {3}},
       {.name = "outages/created", .play = return_to_new_streams, .nodes = {3}},
       {.name = "outages/pull", .play = pull_through_lost_routes, .nodes = {3}},
+      {.name = "outages/ephemeral", .play = subscribe_through_lost_routes, .nodes = {3}},
       {.name = "outages/unread", .play = publish_into_a_pause, .nodes = {3}},
       {.name = "outages/hub", .play = pause_the_hub_of_a_leaf, .nodes = {4}},
       {.name = "outages/object", .play = upload_across_a_leader_change, .nodes = {3}},

@@ -6,6 +6,7 @@
 #include "engine/base/text_number.h"
 #include "engine/consumer/consumer_feature_rules.h"
 #include "engine/jetstream/host/stream_replica.h"
+#include "engine/links/peer_links.h"
 #include "engine/stream/publish_headers.h"
 #include "engine/wire/header_edit.h"
 
@@ -18,6 +19,9 @@ namespace {
 bool may_time_out(StreamReplica& home) {
   return home.serves() && !home.is_paused() && !home.replies().may_be_deposed();
 }
+
+// The relays need this long to send what they have held.
+constexpr Duration held_requests_within = seconds(1);
 
 // Includes one pending message.
 constexpr std::uint64_t consumer_fixed_bytes = 3328;
@@ -191,6 +195,12 @@ void ConsumerHost::begin_serving() {
   agenda_.activate(consumer_->number());
 }
 
+// The relays have yet to send the acks and pull requests that they held.
+void ConsumerHost::on_resume() {
+  consumer_->pending().postpone_timeouts(now() + held_requests_within);
+  inactivity_.postpone(now() + held_requests_within);
+}
+
 void ConsumerHost::take_pulls(std::vector<WaitingPull>& taken) {
   pulls_.take_all(taken,
                   home_.is_paused() && feature_level(context_) >= feature::consumer_handover);
@@ -255,6 +265,11 @@ bool ConsumerHost::is_paused() const {
   return config().pause_until.has_value() && *config().pause_until > context_.step.wall;
 }
 
+// Its pull requests wait at the relays, or its subscription was lost with a silent link.
+bool ConsumerHost::may_have_unseen_client() const {
+  return home_.is_paused() || context_.accounts.links().may_regain_interest(hosted_at_, now());
+}
+
 Instant ConsumerHost::next_due() const {
   const Instant due =
       std::min({push_.next_due(), pulls_.next_due(), consumer_->pending().next_due(),
@@ -282,6 +297,9 @@ bool ConsumerHost::on_timer() {
   if (was_paused_ && !is_paused()) {
     was_paused_ = false;
     home_.advisories().consumer_pause(*consumer_);
+  }
+  if (may_have_unseen_client()) {
+    inactivity_.postpone(now() + held_requests_within);
   }
   const bool has_letters = !consumer_->leaving().empty() || consumer_->deferred().copies() > 0;
   const bool is_used = config().inactive_threshold <= Duration() ||

@@ -65,6 +65,7 @@ class ConsumerHost {
   void shut_down();
   // Around a leader change that clients are not to notice.
   void on_pause() { push_.send_heartbeat_early(); }
+  void on_resume();
   void take_pulls(std::vector<WaitingPull>& taken);
   // Logs the pin and the pace for the next leader. Call it last before the transfer.
   void hand_over();
@@ -92,6 +93,7 @@ class ConsumerHost {
   bool logs_events() const { return feature_level(context_) >= feature::consumer_events; }
   bool is_paused() const;
   bool has_client() { return config().is_push() ? is_bound() : pulls_.has_present(); }
+  bool may_have_unseen_client() const;
   void on_configured();
   void record_and_await_commit(const ConsumerEvent& event);
   void note_activity();
@@ -105,6 +107,7 @@ class ConsumerHost {
   ConsumerAgenda& agenda_;
   std::shared_ptr<Consumer> consumer_;
   std::uint64_t begins_at_;  // log index of its creation, or its last reset or redrive
+  const Instant hosted_at_ = now();
 
   AckHandler acks_{context_, home_, *consumer_};
   std::unique_ptr<DeadLetterMover> mover_;

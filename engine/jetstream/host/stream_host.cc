@@ -219,8 +219,14 @@ void StreamHost::stop_listening() {
 }
 
 void StreamHost::set_paused(bool is_paused) {
-  if (std::exchange(replica_.is_paused_, is_paused) != is_paused) {
-    is_paused ? consumers_.on_pause() : replica_.go_on();
+  if (std::exchange(replica_.is_paused_, is_paused) == is_paused) {
+    return;
+  }
+  if (is_paused) {
+    consumers_.on_pause();
+  } else {
+    consumers_.on_resume();
+    replica_.go_on();
   }
 }
 
