@@ -18,7 +18,7 @@ class InactivityTimer {
     had_client_ = has_client;
   }
 
-  // A client may exist that cannot be seen yet. The idle time keeps counting.
+  // A client may exist that cannot be seen yet. All calls together add at most a minute.
   void postpone(Instant until) { not_before_ = until; }
 
   bool has_expired(const Consumer& consumer, Instant now, bool has_client) {
@@ -30,17 +30,22 @@ class InactivityTimer {
       // A client may work on a message until its deadline without a word.
       idle_from_ = std::max(idle_from_, consumer.pending().last_deadline());
     }
-    return now >= std::max(idle_from_ + threshold, not_before_);
+    return now >= expires_at(threshold);
   }
 
   Instant next_check(Duration threshold) const {
     if (threshold <= Duration()) {
       return Instant::never();
     }
-    return had_client_ ? idle_from_ + threshold / 4 : std::max(idle_from_ + threshold, not_before_);
+    return had_client_ ? idle_from_ + threshold / 4 : expires_at(threshold);
   }
 
  private:
+  Instant expires_at(Duration threshold) const {
+    const Instant due = idle_from_ + threshold;
+    return std::clamp(not_before_, due, due + seconds(60));
+  }
+
   Instant idle_from_;
   Instant not_before_;
   bool had_client_ = false;

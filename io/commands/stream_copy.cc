@@ -68,10 +68,12 @@ class ServedStream : public MessageSource {
     ClientMessage message = stored_message(told);
     const bool has_headers =
         message.headers.starts_with("NATS/1.0") && message.headers.ends_with("\r\n\r\n");
+    // A stream stores wildcard tokens as they are, in any position.
+    const bool fits_control_line =
+        !message.subject.empty() && message.subject.find_first_of(" \t\r\n") == std::string::npos;
     if (!answer.problem.empty()) {
       problem_ = answer.problem;
-    } else if (number < next_ || !is_valid_subject(message.subject) ||
-               !(message.headers.empty() || has_headers)) {
+    } else if (number < next_ || !fits_control_line || !(message.headers.empty() || has_headers)) {
       problem_ = "message " + std::to_string(number) + " is malformed and cannot be published";
     } else if (number <= last_) {
       found.emplace(number, std::move(message));

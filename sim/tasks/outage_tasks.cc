@@ -286,8 +286,13 @@ void subscribe_through_lost_routes(TaskWorld& world) {
   reader.read([&has_message](const Frame& /*frame*/) { has_message = true; });
   require(has_message, "an outage ends the consumer of a client that stays connected");
   reader.close();
-  world.eventually(seconds(70), "an unused consumer stays",
-                   [&] { return number_in(world.api("STREAM.INFO.S"), "consumer_count") == 0; });
+  // Further outages must not keep the unused consumer for ever.
+  const std::uint32_t follower = (world.leader_of("S") + 1) % 3;
+  for (int count = 0; count < 3; ++count) {
+    world.inject({FaultKind::freeze, {follower}, {}, 8'000'000, 0});
+    world.wait(seconds(30));
+  }
+  require(number_in(world.api("STREAM.INFO.S"), "consumer_count") == 0, "an unused consumer stays");
 }
 
 // What a client sends to its server while that does not run is stored, in order (ADR 171).

@@ -263,9 +263,9 @@ class Copy(StreamCase):
         origin, server = self.serve_both()
         self.ask(origin, "stream", "add", "S", "--subjects", "s.>")
         with socket.create_connection(("127.0.0.1", origin.port), sp.DEADLINE_S) as client:
-            client.sendall(b'CONNECT {"pedantic":false}\r\nPUB s.* 3\r\ntea\r\n')
-            sp.wait_until(lambda: self.streams(origin)[0]["state"]["messages"] == 1, "the message")
-        self.assertIn("Copied 1 messages", self.copy(origin, server, "S"))
+            client.sendall(b'CONNECT {"pedantic":false}\r\nPUB s.* 1\r\na\r\nPUB s.>.b 1\r\nb\r\n')
+            sp.wait_until(lambda: self.streams(origin)[0]["state"]["messages"] == 2, "the messages")
+        self.assertIn("Copied 2 messages", self.copy(origin, server, "S"))
         self.assertIn('on "s.*"', self.ask(server, "stream", "get", "S", "1"))
 
     def test_a_copy_that_would_mix_or_miss_messages_is_refused(self):

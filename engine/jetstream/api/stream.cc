@@ -149,9 +149,10 @@ class Purge {
   // Returns false if the purge is to take effect at once. See ADR 132.
   bool begin_trim(ApiCall& call, StreamHost& home) const {
     const Stream& stream = home.stream();
-    // `keep` must not count what an earlier trim is about to remove.
+    // `keep` must not count what an earlier trim is about to remove, or miss what a later one is.
     if (is_large_purge(stream.messages(), command_) ||
-        (command_.keep > 0 && !stream.trims().empty())) {
+        (command_.keep > 0 && !stream.trims().empty()) ||
+        (command_.has_filter() && stream.trims().counts_for_keep(command_.filter))) {
       home.writer().defer_next_removal();
     }
     if (!stream.trims().defers_next() || command_.removes_all_below(stream.messages().end())) {

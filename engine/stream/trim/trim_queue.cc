@@ -49,10 +49,10 @@ bool TrimQueue::empties(const StreamSubject& subject) const {
   });
 }
 
-bool TrimQueue::counts_for_keep(std::string_view subject) const {
-  return std::ranges::any_of(trims_, [subject](const Trim& trim) {
+bool TrimQueue::counts_for_keep(std::string_view pattern) const {
+  return std::ranges::any_of(trims_, [pattern](const Trim& trim) {
     const PurgeCommand& command = trim.command;
-    return command.keep > 0 && (!command.has_filter() || subject_matches(command.filter, subject));
+    return command.keep > 0 && (!command.has_filter() || subjects_overlap(command.filter, pattern));
   });
 }
 

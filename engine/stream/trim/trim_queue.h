@@ -66,8 +66,8 @@ class TrimQueue {
   const Trim* find(Trim::Kind kind) const;
   // True if a purge is certain to remove every message of the subject.
   bool empties(const StreamSubject& subject) const;
-  // True if the subject's messages count towards the `keep` of a purge.
-  bool counts_for_keep(std::string_view subject) const;
+  // True if messages that match `pattern` may count towards the `keep` of a purge.
+  bool counts_for_keep(std::string_view pattern) const;
   // The last purge or rollup that may change which message is the last of a subject that matches
   // `patterns`; null if there is none. With `is_bounded` that may be an earlier one than its
   // newest.

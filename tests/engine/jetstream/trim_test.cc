@@ -352,6 +352,18 @@ TEST_F(Trimming, APurgeKeepsNoOlderMessageInPlaceOfOneThatIsReplaced) {
   expect_messages(11998);
 }
 
+TEST_F(Trimming, ASmallPurgeStaysBehindOneThatCountsItsMessages) {
+  for (const std::string filter : {"s.new.*", "s.new.a"}) {
+    fill();
+    run("PUB s.new.a 1\r\nx\r\n");
+    const std::string purge = "$JS.API.STREAM.PURGE.S";
+    run_in_removal(publish(purge, "inbox.api", R"({"keep":1})") +
+                   publish(purge, "inbox.api", R"({"filter":")" + filter + "\"}"));
+    expect_messages(0);
+    api("STREAM.DELETE.S");
+  }
+}
+
 TEST_F(Trimming, ASealAndABackupWaitForAPurge) {
   const std::string purge =
       publish("$JS.API.STREAM.PURGE.S", "nobody", R"({"filter":"s.*","keep":5})");
