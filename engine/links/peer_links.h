@@ -41,14 +41,10 @@ class PeerLinks {
   void leave(PeerLink& link);
   const std::vector<PeerLink*>& all() const { return links_; }
 
-  // A route or a leaf connection was closed for its silence. The clients behind it may still be
-  // connected, and their subscriptions return with the next link (ADR 121).
+  // When this server last closed a route or a leaf connection for its silence. The clients behind
+  // it may still be connected, and do not know what it has lost (ADR 121).
   void note_silent_peer(Instant now) { silent_at_ = now; }
-  // Whether that may still happen to a subscription that could exist at `since`.
-  bool may_regain_interest(Instant since, Instant now) const {
-    constexpr Duration return_within = seconds(60);
-    return silent_at_.has_value() && since <= *silent_at_ && now < *silent_at_ + return_within;
-  }
+  std::optional<Instant> silent_at() const { return silent_at_; }
 
   // Some other shard of the process lags.
   bool has_full_sibling() const;

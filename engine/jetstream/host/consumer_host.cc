@@ -267,7 +267,8 @@ bool ConsumerHost::is_paused() const {
 
 // Its pull requests wait at the relays, or its subscription was lost with a silent link.
 bool ConsumerHost::may_have_unseen_client() const {
-  return home_.is_paused() || context_.accounts.links().may_regain_interest(hosted_at_, now());
+  const std::optional<Instant> silent_at = context_.accounts.links().silent_at();
+  return home_.is_paused() || (silent_at >= hosted_at_ && silent_at > now() - seconds(60));
 }
 
 Instant ConsumerHost::next_due() const {

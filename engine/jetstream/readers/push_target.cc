@@ -5,6 +5,7 @@
 
 #include "engine/accounts/account_imports.h"
 #include "engine/jetstream/readers/status_block.h"
+#include "engine/peer/peer_link.h"
 #include "engine/routing/audience.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
@@ -71,6 +72,7 @@ bool PushTarget::is_bound() {
 }
 
 void PushTarget::on_delivered(std::uint64_t bytes) {
+  delivered_at_ = context_.step.now;
   if (consumer_.config().flow_control) {
     flow_.sent += bytes;
     const Instant now = context_.step.now;
@@ -122,12 +124,32 @@ bool PushTarget::is_listing() const {
          (consumer_.left() > 0 || consumer_.unread().is_counting());
 }
 
+// True if the link to an ordered consumer's subscriber was replaced soon after the last delivery.
+// Some clients take a heartbeat as proof that they have everything, and recreate the consumer after
+// at most four intervals without one. Others need the heartbeat's sequence. See ADR 121.
+bool PushTarget::may_have_lost_delivery() {
+  constexpr std::int64_t withheld_intervals = 5;
+  const ConsumerConfig& config = consumer_.config();
+  const bool is_ordered = config.ack_policy == AckPolicy::none && config.max_deliver == 1 &&
+                          config.flow_control && config.durable_name.empty() &&
+                          !config.feeds_stream();
+  if (!is_ordered || delivered_at_ == Instant::never()) {
+    return false;
+  }
+  const Duration age = context_.step.now - delivered_at_;
+  return age / withheld_intervals < config.idle_heartbeat &&
+         std::ranges::any_of(subscribers().peers, [&](const Subscription* each) {
+           const Duration link_age = context_.step.wall - each->peer->started();
+           return link_age >= Duration() && link_age < age;
+         });
+}
+
 void PushTarget::on_timer() {
   if (context_.step.now < next_heartbeat_) {
     return;
   }
   restart_heartbeat();
-  if (!is_bound() || (is_listing() && is_window_open())) {
+  if (!is_bound() || may_have_lost_delivery() || (is_listing() && is_window_open())) {
     return;
   }
   send_status({}, heartbeat_block(consumer_, flow_.reply));

@@ -65,6 +65,7 @@ class PushTarget {
   }
   // nats.js takes a heartbeat for the end of a bucket's keys or history.
   bool is_listing() const;
+  bool may_have_lost_delivery();
   const MatchResult& without_own_stream(const MatchResult& all);
   void send_status(std::string_view reply, const std::string& headers);
   void request_flow_reply();
@@ -78,6 +79,7 @@ class PushTarget {
   std::unique_ptr<MatchResult> others_;  // the last result of without_own_stream(), if it differed
   Flow flow_;
   bool has_warned_ = false;
+  Instant delivered_at_ = Instant::never();
   Instant next_heartbeat_ = Instant::never();
 };
 
