@@ -322,6 +322,12 @@ void watch_through_lost_routes(TaskWorld& world) {
   require(counts["changed"] == 0 || counts["S.changed"] == 1, "a heartbeat hides a lost update");
   require(counts["idle"] > 0, "a watcher that has lost nothing gets no heartbeats");
   require(count_for_20_s()["changed"] > 0, "heartbeats do not resume");
+  // A route that is only reset, as in a restart, is no reason to recreate a consumer.
+  sender.publish("S.changed", {}, "value");
+  sender.flush();
+  world.wait(seconds(1));
+  world.inject({FaultKind::cut, {leader, cut}, {}, 1000, 0});
+  require(count_for_20_s()["changed"] > 0, "a new route stops the heartbeats");
   watcher.close();
   sender.close();
 }

@@ -5,6 +5,7 @@
 
 #include "engine/accounts/account_imports.h"
 #include "engine/jetstream/readers/status_block.h"
+#include "engine/links/peer_links.h"
 #include "engine/peer/peer_link.h"
 #include "engine/routing/audience.h"
 #include "engine/routing/origin_rules.h"
@@ -124,7 +125,7 @@ bool PushTarget::is_listing() const {
          (consumer_.left() > 0 || consumer_.unread().is_counting());
 }
 
-// True if the link to an ordered consumer's subscriber was replaced soon after the last delivery.
+// True if an ordered consumer's link went silent and was replaced soon after the last delivery.
 // Some clients take a heartbeat as proof that they have everything, and recreate the consumer after
 // at most four intervals without one. Others need the heartbeat's sequence. See ADR 121.
 bool PushTarget::may_have_lost_delivery() {
@@ -133,7 +134,8 @@ bool PushTarget::may_have_lost_delivery() {
   const bool is_ordered = config.ack_policy == AckPolicy::none && config.max_deliver == 1 &&
                           config.flow_control && config.durable_name.empty() &&
                           !config.feeds_stream();
-  if (!is_ordered || delivered_at_ == Instant::never()) {
+  // Not after a restart: a stopping server passes on what it has, and its clients reconnect.
+  if (!is_ordered || context_.accounts.links().silent_at() < delivered_at_) {
     return false;
   }
   const Duration age = context_.step.now - delivered_at_;
