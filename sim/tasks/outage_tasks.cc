@@ -304,10 +304,10 @@ void watch_through_lost_routes(TaskWorld& world) {
   LoadConnection watcher(world.stage(), world.nodes()[cut], "watcher", "changed,idle");
   world.wait(milliseconds(500));
   for (const std::string name : {"changed", "idle"}) {
-    world.api("CONSUMER.CREATE.S." + name,
-              R"({"stream_name":"S","config":{"ack_policy":"none","max_deliver":1,)"
-              R"("flow_control":true,"idle_heartbeat":5000000000,"deliver_subject":")" +
-                  name + R"(","filter_subject":"S.)" + name + "\"}}");
+    std::string request = R"({"stream_name":"S","config":{"ack_policy":"none","max_deliver":1,)"
+                          R"("flow_control":true,"idle_heartbeat":5000000000,"deliver_subject":")";
+    request.append(name).append(R"(","filter_subject":"S.)").append(name).append("\"}}");
+    world.api("CONSUMER.CREATE.S." + name, request);
   }
   const auto count_for_20_s = [&] {
     world.wait(seconds(20));
