@@ -3,6 +3,7 @@
 #include <tuple>
 
 #include "engine/peer/peer_link.h"
+#include "engine/routing/subject.h"
 
 namespace rubus {
 
@@ -14,6 +15,13 @@ constexpr std::uint64_t work_per_announcement = 24;
 std::uint32_t weight_told(std::uint64_t weight) {
   constexpr std::uint64_t told_max = 999'999'999;  // nine digits are what a peer reads
   return static_cast<std::uint32_t>(weight < told_max ? weight : told_max);
+}
+
+// On nats-server and 0.2.0, only a plain subscription without wildcards binds a push consumer. Such
+// a hub is told of both. Only the server that it chooses for the group runs imports and mappings.
+std::uint64_t interest_only_in_group(const Interest& interest, std::string_view subject,
+                                     const LinkRole& hub) {
+  return hub.reads_paths || has_wildcard(subject) ? shared_interest(interest) : 0;
 }
 
 }  // namespace
@@ -29,12 +37,12 @@ bool InterestAnnouncer::tells_origins() const {
 }
 
 std::uint64_t InterestAnnouncer::visible(const Interest& interest, const LeafInterest& own,
-                                         std::string_view queue) const {
+                                         std::string_view subject, std::string_view queue) const {
   const bool is_first_shard = context_.step.options->shard.index == 0;
   const bool knows_no_origins = link_.kind() != ConnectionKind::leaf && !link_.form.leaf_origin;
   return visible_interest(interest, own, link_.role, is_first_shard) +
          (knows_no_origins ? interest.leafs.direct : 0) -
-         (is_told_as_group(queue) ? shared_interest(interest) : 0);
+         (is_told_as_group(queue) ? interest_only_in_group(interest, subject, link_.role) : 0);
 }
 
 bool InterestAnnouncer::has_only_observers(const Interest& interest,
@@ -130,7 +138,8 @@ void InterestAnnouncer::announce(const Account& of, std::string_view subject,
   if (!link_.may_tell(subject, queue)) {
     return;
   }
-  if (const std::uint64_t weight = visible(interest, own_interest(&origins), queue); weight != 0) {
+  if (const std::uint64_t weight = visible(interest, own_interest(&origins), subject, queue);
+      weight != 0) {
     const bool are_observers = has_only_observers(interest, weight);
     link_.send_interest({{}, of.name(), subject, queue, are_observers ? 0 : weight_told(weight)},
                         true);
@@ -175,8 +184,9 @@ void InterestAnnouncer::on_change(Account& of, const InterestChange& change) {
   };
   const bool is_own = link_.role.origin != 0 && link_.role.origin == change.origin;
   const LeafInterest own = is_own ? change.origin_after : own_interest(change.origins);
-  tell_change(visible(change.before, is_own ? change.origin_before : own, change.queue),
-              visible(change.after, own, change.queue), 0);
+  tell_change(
+      visible(change.before, is_own ? change.origin_before : own, change.subject, change.queue),
+      visible(change.after, own, change.subject, change.queue), 0);
   if (const bool is_shared = shared_interest(change.after) != 0;
       is_told_as_group(change.queue) && is_shared != (shared_interest(change.before) != 0) &&
       link_.may_tell(change.subject, link_.cluster_queue)) {
@@ -199,7 +209,7 @@ void InterestAnnouncer::on_mappings(const SubjectMappings& before) {
       return true;
     }
     const bool was_diverted = before.diverts(subject);
-    const std::uint64_t weight = visible(interest, own_interest(&origins), queue);
+    const std::uint64_t weight = visible(interest, own_interest(&origins), subject, queue);
     if (weight != 0 && was_diverted != of.mappings.diverts(subject) &&
         link_.is_permitted(subject, queue)) {
       link_.send_interest({{}, of.name(), subject, queue, weight_told(weight)}, was_diverted);

@@ -45,7 +45,7 @@ class InterestAnnouncer {
 
   // How much of an interest this peer can see, not counting leaf clusters told by LS+. `own`: that
   // of its own leaf cluster.
-  std::uint64_t visible(const Interest& interest, const LeafInterest& own,
+  std::uint64_t visible(const Interest& interest, const LeafInterest& own, std::string_view subject,
                         std::string_view queue) const;
   // True if the peer can be told that all of the `visible_count` subscribers are observers.
   bool has_only_observers(const Interest& interest, std::uint64_t visible_count) const;

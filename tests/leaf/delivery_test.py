@@ -159,8 +159,6 @@ class Mappings(SiteCase):
         self.count_copies(hub.connect("A"), "job", workers, 1)
 
     def test_a_push_consumer_of_the_hub_reaches_the_mappings_and_imports_of_a_cluster(self):
-        if is_rubus(leaf_case.LEAF) and not is_rubus(leaf_case.HUB):
-            self.skipTest("a queue group binds no consumer of nats-server")
         hub = self.hub(top=self.jetstream("hub", "hub") + accounts(A="jetstream: enabled")).start()
         rules = imports("service", "B", "job") + ", mappings: {old: new}"
         nodes = self.house(hub, accounts(A=rules, B=exports("service", "job")), ["A"], 3)
