@@ -4,6 +4,15 @@
 
 namespace rubus {
 
+namespace {
+
+// Election timeouts that a transferee gets while it is reachable, because its disk may be slow. Its
+// campaign begins with a flush, and deposes even a leader that has resumed meanwhile.
+constexpr std::uint32_t catch_up_timeouts = 2;
+constexpr std::uint32_t campaign_timeouts = 3;
+
+}  // namespace
+
 Leader::Leader(RaftState& state, bool is_after_loss)
     : replicator(state),
       reads(state),
@@ -104,12 +113,17 @@ bool Leader::start_transfer(MemberId preferred) {
   const MemberId found = find_transferee(preferred);
   if (found.value != 0) {
     transferee_ = found;
-    transfer_deadline_ = context_.now + context_.settings.election_timeout;
+    await_transferee(catch_up_timeouts);
     is_transferee_told_ = false;
     pacer_.stop_holding();
     replicator.hurry_lazy_followers();
   }
   return found.value != 0;
+}
+
+void Leader::await_transferee(std::uint32_t timeouts) {
+  transfer_deadline_ = context_.now + context_.settings.election_timeout;
+  transfer_timeouts_left_ = timeouts - 1;
 }
 
 void Leader::name_successor() {
@@ -132,7 +146,12 @@ void Leader::on_message(MemberId from, const RaftBody& body) {
 
 bool Leader::on_time() {
   if (context_.now >= transfer_deadline_) {
-    transferee_ = {};
+    const FollowerProgress* const target = replicator.find(transferee_);
+    if (target != nullptr && target->is_reachable(context_) && transfer_timeouts_left_ > 0) {
+      await_transferee(transfer_timeouts_left_);
+    } else {
+      transferee_ = {};
+    }
   }
   if (!reads.empty() && context_.now >= heartbeat_at_ + context_.settings.retry_interval) {
     wants_heartbeat_ = true;
@@ -239,6 +258,7 @@ bool Leader::finish_step() {
   const FollowerProgress* const target = replicator.find(transferee_);
   if (target != nullptr && !is_transferee_told_ && target->match == log_.last_index()) {
     is_transferee_told_ = true;
+    await_transferee(campaign_timeouts);
     state_.send(transferee_, TakeOver());
   }
   return true;

@@ -52,6 +52,7 @@ class Leader {
   const bool has_declared_loss;
 
  private:
+  void await_transferee(std::uint32_t timeouts);
   void update_members();
   Instant hurry_at() const;
   void hurry();
@@ -66,6 +67,7 @@ class Leader {
   Instant quorum_check_at_ = Instant::never();
   MemberId transferee_;  // while it is set, nothing is proposed
   Instant transfer_deadline_;
+  std::uint32_t transfer_timeouts_left_ = 0;  // after that deadline
   bool is_transferee_told_ = false;
   bool wants_heartbeat_ = false;
   Instant heartbeat_at_;

@@ -1,4 +1,5 @@
-// A fast batch continues across planned leader changes, and no leader continues it after its end.
+// Publishes and fast batches continue across planned leader changes. No leader continues a batch
+// after its end.
 #include <string>
 #include <vector>
 
@@ -10,6 +11,11 @@ namespace {
 
 constexpr std::uint64_t long_batch_size = 1200;
 
+void step_down_to(TaskWorld& world, std::uint32_t target) {
+  world.ask("$JS.API.STREAM.LEADER.STEPDOWN.A",
+            R"({"placement":{"preferred":"node)" + number_text(target) + "\"}}");
+}
+
 // The transfer fails if its target is frozen. The task's clients are on node 0.
 void step_down_during_a_batch(TaskWorld& world, bool fails) {
   if (!fails) {
@@ -17,8 +23,7 @@ void step_down_during_a_batch(TaskWorld& world, bool fails) {
     return;
   }
   const std::uint32_t target = world.leader_of("A") == 1 ? 2 : 1;
-  world.ask("$JS.API.STREAM.LEADER.STEPDOWN.A",
-            R"({"placement":{"preferred":"node)" + number_text(target) + "\"}}");
+  step_down_to(world, target);
   world.wait(milliseconds(900));  // the leader waits 1 s for the batch
   world.inject({FaultKind::freeze, {target}, {}, 3'000'000, 0});
   world.wait(seconds(5));
@@ -60,12 +65,44 @@ void hand_over_a_fast_batch(TaskWorld& world) {
           "a leader has continued a batch that had ended");
 }
 
+// The successor needs long to flush its vote, and the voters need long for theirs.
+void hand_over_on_slow_disks(TaskWorld& world) {
+  world.create_stream("A");
+  world.subscribe("ack");
+  world.wait(seconds(2));
+  const std::uint32_t target = (world.leader_of("A") + 1) % 3;
+  const std::int64_t flush_us = 300'000 + draw(world, 1'100'000);
+  for (const Node& node : world.nodes()) {
+    const std::int64_t hang_us = flush_us + (node.number() == target ? 0 : 550'000);
+    world.inject({FaultKind::hang, {node.number()}, {}, hang_us, 0});
+  }
+  step_down_to(world, target);
+  world.wait(milliseconds(50));
+  constexpr std::uint64_t messages = 200;
+  for (std::uint64_t number = 1; number <= messages; ++number) {
+    world.send({"A.x", "ack", {}, "x"});
+    world.wait(milliseconds(10));
+  }
+  world.wait(seconds(5));
+  std::uint64_t sequence = 0;
+  for (const Frame& frame : world.take_received()) {
+    require(number_in(frame.payload(), "seq") == ++sequence,
+            "a planned leader change fails a publish: " + std::string(frame.payload()));
+  }
+  require(sequence == messages, "a planned leader change leaves publishes unanswered");
+  require(world.leader_of("A") == target, "a planned leader change has become an election");
+}
+
 }  // namespace
 
 std::vector<Task> batch_handover_tasks() {
   return {{.name = "features/long_batch",
            .play = hand_over_a_fast_batch,
            .nodes = {3, 3, 4},
+           .has_random_faults = false},
+          {.name = "features/slow_handover",
+           .play = hand_over_on_slow_disks,
+           .nodes = {3},
            .has_random_faults = false}};
 }
 
