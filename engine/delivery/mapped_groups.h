@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/delivery/hub_groups.h"
+#include "engine/links/peer_links.h"
 #include "engine/routing/audience.h"
 #include "engine/routing/internal_queues.h"
 #include "engine/routing/message_source.h"
@@ -25,6 +26,15 @@ inline bool wants_subject(const QueueMatch& queue, std::string_view sent) {
   return std::ranges::any_of(queue.members, matches) ||
          std::ranges::any_of(queue.remotes, matches) ||
          std::ranges::any_of(queue.imported, matches);
+}
+
+// Where a hub chooses no server, the one behind such a route maps a copy of its own.
+inline bool is_served_elsewhere(const MessageSource& source, const QueueMatch& queue) {
+  const auto is_route = [](const Subscription* each) {
+    return peer_kind_of(*each) == ConnectionKind::route;
+  };
+  return source.hub_copy == HubCopy::each && queue.members.empty() && queue.imported.empty() &&
+         std::ranges::all_of(queue.remotes, is_route);
 }
 
 // Whether each server of a leaf cluster can serve the group when the hub lists it. A copy that is
@@ -52,7 +62,8 @@ inline std::vector<std::string_view> groups_after_mapping(const MessageSource& s
   std::vector<std::string_view> groups;
   for (const QueueMatch& queue : wanted.queues) {
     const bool is_listed = std::ranges::binary_search(listed, queue.name);
-    const bool is_due = !is_in_cluster ? is_listed || !wants_subject(queue, sent)
+    const bool is_due = !is_in_cluster ? is_listed || !(wants_subject(queue, sent) ||
+                                                        is_served_elsewhere(source, queue))
                         : is_uniform && follows_hub(source, sent, wanted, queue)
                             ? is_listed
                             : source.hub_copy == HubCopy::chosen;

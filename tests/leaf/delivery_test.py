@@ -279,6 +279,15 @@ class Groups(SiteCase):
         self.house(hub, self.A_TO_B, "BA")
         self.count_copies(hub.connect("owner"), "t.x", [worker], 1)
 
+    def test_a_worker_behind_a_mapping_gets_one_copy_if_the_hubs_permissions_name_a_group(self):
+        hub = self.hub(top='accounts { A { users: [{user: A, password: A, '
+                           'permissions: {subscribe: {deny: "other crew"}}}] } }').start()
+        house = self.house(hub, accounts(A="mappings: {old: new}"), "A", count=3)
+        worker = house[0].connect("A").sub("new", "1", "crew")
+        for node in house[1:]:
+            wait_interest(worker, node.connect("A"))
+        self.count_copies(hub.connect("A"), "old", [worker], 1)
+
 
 class Domains(SiteCase):
     def test_a_default_domain_takes_plain_requests_and_bucket_writes_to_the_hub(self):
