@@ -119,7 +119,10 @@ class Purge {
   bool operator()(ApiCall& call, StreamHost& home) {
     const MessageTable& messages = home.stream().messages();
     if (!messages_before_.has_value()) {
-      if (call.refuses(check_may_purge(home.stream().config())) || begin_trim(call, home)) {
+      if (call.refuses(check_may_purge(home.stream().config())) ||
+          call.refuses(
+              home.state().overwrites().check_purge(command_.filter, call.context.step.wall)) ||
+          begin_trim(call, home)) {
         return true;
       }
       if (!resolve_keep(messages)) {

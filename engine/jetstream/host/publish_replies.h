@@ -25,7 +25,7 @@ class PublishReplies {
   void confirm_batch(std::string_view reply, std::uint64_t sequence, std::string_view id,
                      std::uint64_t count);
   void refuse(std::string_view reply, const ApiError& error);
-  const ObjectGuard& objects() const { return objects_; }
+  ObjectGuard& objects() { return objects_; }
 
  private:
   void write_ack_prefix();

@@ -173,23 +173,32 @@ TEST(Bounds, an_upload_that_does_not_fit_keeps_the_stored_object) {
             R"({"name":"OBJ_B","subjects":["$O.B.C.>","$O.B.M.>"],"max_bytes":10000,)"
             R"("discard":"new","allow_rollup_hdrs":true})");
   const int publisher = connect(stage);
-  const auto upload = [&](const std::string& nuid, int sent, const std::string& members) {
+  const auto upload = [&](const std::string& nuid, int sent, const std::string& members,
+                          const std::string& name = "Zncj") {
     for (int chunk = 0; chunk < sent; ++chunk) {
       stage.answer("$O.B.C." + nuid, std::string(3000, 'x'));
     }
     const std::string headers = "NATS/1.0\r\nNats-Rollup: sub\r\n\r\n";
     const std::string body = headers + R"({"nuid":")" + nuid + "\"," + members + "}";
-    return stage.shard.send(publisher, "HPUB $O.B.M.Zncj inbox.b " +
+    return stage.shard.send(publisher, "HPUB $O.B.M." + name + " inbox.b " +
                                            std::to_string(headers.size()) + " " +
                                            std::to_string(body.size()) + "\r\n" + body + "\r\n");
   };
-  EXPECT_TRUE(has(upload("old", 2, R"("chunks":2)"), R"("seq":3)"));
+  EXPECT_FALSE(has(upload("expired", 0, R"("chunks":2)"), "error"));
+  EXPECT_TRUE(has(upload("old", 2, R"("chunks":2)"), R"("seq":4)"));
   EXPECT_TRUE(has(upload("new", 2, R"("chunks":2)"), "maximum bytes exceeded"));
+  EXPECT_TRUE(has(upload("new", 0, R"("chunks":2)", "first"), "maximum bytes exceeded"));
   EXPECT_TRUE(has(stage.answer("$JS.API.STREAM.MSG.GET.OBJ_B", R"({"last_by_subj":"$O.B.M.Zncj"})"),
-                  R"("seq":3,)"));
+                  R"("seq":4,)"));
   stage.ask("$JS.API.STREAM.PURGE.OBJ_B", R"({"filter":"$O.B.C.new"})");
   EXPECT_FALSE(has(upload("small", 1, R"("chunks":1)"), "error"));
+  EXPECT_TRUE(has(upload("lost", 0, R"("chunks":1)"), "object is missing chunks"));
+  const auto purge = [&] {
+    return stage.answer("$JS.API.STREAM.PURGE.OBJ_B", R"({"filter":"$O.B.C.small"})");
+  };
+  EXPECT_TRUE(has(purge(), "delete the object instead"));
   EXPECT_FALSE(has(upload("empty", 0, R"("chunks":0)"), "error"));
+  EXPECT_TRUE(has(purge(), R"("purged":1)"));
   EXPECT_FALSE(has(upload("gone", 0, R"("chunks":1,"deleted":true)"), "error"));
 }
 

@@ -57,6 +57,9 @@ bool ReplicaState::execute(const MessageEntry& entry) {
       execute(*position);
     }
   }
+  if (!entry.headers.rollup.empty()) {
+    overwrites_.note(entry.message);
+  }
   const std::uint64_t sequence = stream_.store(entry.message, entry.headers);
   if (consumers_.empty()) {
     return true;

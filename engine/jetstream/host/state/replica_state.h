@@ -15,6 +15,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "engine/jetstream/host/object_guard.h"
 #include "engine/jetstream/host/state/consumer_set.h"
 #include "engine/jetstream/host/state/entry_backlog.h"
 #include "engine/jetstream/host/state/payload_pin.h"
@@ -132,6 +133,7 @@ class ReplicaState {
   bool is_deleted() const { return is_deleted_; }
   // Null if there is none, or if a leader has used it. No checkpoint has it.
   const BatchHandoverEntry* batch_handover() const;
+  const RecentOverwrites& overwrites() const { return overwrites_; }
   // The messages that the last DeliveryStep or AckStep finished for its consumer.
   const std::vector<std::uint64_t>& finished() const { return finished_; }
 
@@ -221,6 +223,7 @@ class ReplicaState {
   std::unique_ptr<mqtt_state::SessionTable> mqtt_sessions_;
   std::vector<std::uint64_t> finished_;
   std::unique_ptr<BatchHandover> batch_handover_;
+  RecentOverwrites overwrites_{stream_, step_.memory};
 };
 
 }  // namespace rubus
