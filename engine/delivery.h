@@ -112,7 +112,7 @@ class Delivery {
     state_.check_at = check_interval;
   }
 
-  void pause_if_closed(const MessageSource& source, std::uint64_t gate);
+  void pause_if_closed(const MessageSource& source, std::uint64_t gate) const;
   // The subscription had its last message: it is dropped when the present fan-out is over.
   void expire(Subscription& subscription) { state_.expired.push_back(&subscription); }
   // Calls an MQTT session's finish_delivery() once all subscriptions have been offered the message.

@@ -60,12 +60,7 @@ void Departure::enter_lame_duck_mode() {
     }
   });
   peer_table_.announce_lame_duck();
-  connections_.for_each_peer([&options](auto& peer) {
-    if (leaves_with_clients(peer.link()) && !peer.is_closing()) {
-      peer.link().wire.arm(TimerKind::lame_duck,
-                           options.lame_duck_duration + hand_over_time_max + drain_time_max);
-    }
-  });
+  close_peers_within(options.lame_duck_duration + hand_over_time_max + drain_time_max);
 }
 
 // Streams that this server leads go to another one first, so that no publisher has to wait until
@@ -135,7 +130,16 @@ void Departure::shut_down() {
   announce_shutdown();
   connections_.for_each_client(
       [](ClientConnection& session) { session.close(CloseReason::server_shutdown, true); });
-  close_peers();
+  // Routes and leaf connections still have to carry what the clients of other shards published.
+  has_clients() ? close_peers_within(drain_time_max) : close_peers();
+}
+
+void Departure::close_peers_within(Duration time) {
+  connections_.for_each_peer([time](auto& peer) {
+    if (leaves_with_clients(peer.link()) && !peer.is_closing()) {
+      peer.link().wire.arm(TimerKind::lame_duck, time);
+    }
+  });
 }
 
 // On any shard. The first holds the routes for all; the others tell it when their last client has

@@ -65,6 +65,7 @@ class Departure {
   bool has_clients();
   void announce_shutdown();
   void close_peers();
+  void close_peers_within(Duration time);
   void close_member_links();
 
   StepContext& context_;

@@ -386,14 +386,16 @@ void slow_down(const FanOut& fan, const PeerLink& link) {
   }
 }
 
+// Another shard can only be paused as a whole, so that is the last resort.
 void wait_for_route(const FanOut& fan, const PeerLink& link) {
-  ClientConnection* const client = fan.source.client;
-  if (client != nullptr && fan.step.options->fast_producer_stall && client->throttle()) {
+  const bool pauses_shard =
+      fan.source.kind == ConnectionKind::sibling && is_nearly_full(fan.step, link.wire);
+  if (fan.step.options->fast_producer_stall && (fan.source.client != nullptr || pauses_shard)) {
     const GateId gate = gate_of_route(link);
     if (!fan.step.flow->is_closed(gate)) {
       fan.step.flow->close(gate, fan.step.now + milliseconds(250), FlowControl::Scope::publishers);
     }
-    fan.step.flow->wait(gate, {client->id(), {}});
+    fan.delivery.pause_if_closed(fan.source, gate);
   }
 }
 

@@ -1,7 +1,9 @@
 // Back-pressure for a route whose other end reads, but more slowly than clients publish. Pausing
-// them keeps the route open and its delay short. A peer that has stopped reading pauses no client.
+// them keeps the route open and its delay short. A peer that has stopped reading may be dead,
+// so it pauses them only briefly. See ADR 28.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "engine/peer/peer_link.h"
@@ -13,9 +15,20 @@ inline GateId gate_of_route(const PeerLink& link) {
   return (GateId{1} << 62U) + link.number().value;
 }
 
+inline bool is_nearly_full(const StepContext& step, const Wire& wire) {
+  const auto max_pending = static_cast<std::uint64_t>(step.options->limits.max_pending);
+  return wire.outbound().size() > std::min(max_pending / 2, step.memory.limit() / 4);
+}
+
 inline bool is_route_behind(const StepContext& step, const PeerLink& link) {
+  if (link.kind() != ConnectionKind::route) {
+    return false;
+  }
+  if (is_nearly_full(step, link.wire)) {
+    return link.wire.stalled_for() < seconds(4);
+  }
   return link.wire.outbound().size() > step.memory.cap(shares::window) &&
-         link.kind() == ConnectionKind::route && link.wire.stalled_for() < seconds(2);
+         link.wire.stalled_for() < seconds(2);
 }
 
 }  // namespace rubus

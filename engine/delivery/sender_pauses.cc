@@ -38,7 +38,7 @@ void Delivery::check_load(const MessageSource& source) {
   }
 }
 
-void Delivery::pause_if_closed(const MessageSource& source, std::uint64_t gate) {
+void Delivery::pause_if_closed(const MessageSource& source, std::uint64_t gate) const {
   FlowControl& flow = *step_.flow;
   if (!flow.is_closed(gate)) {
     return;

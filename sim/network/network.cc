@@ -26,7 +26,7 @@ LinkShape shape_of(const Scenario& scenario, ConnectionKind kind, std::uint32_t 
     case ConnectionKind::sibling:
       shape.latency_us = 0;
       shape.jitter_us = mailbox_jitter_us;
-      shape.socket_bytes = std::int64_t{1} << 24U;
+      shape.socket_bytes = std::int64_t{1} << 20U;  // as in the shell
       return shape;
   }
   return shape;

@@ -432,6 +432,36 @@ void upload_across_a_leader_change(TaskWorld& world) {
   require(stored == chunks + 1 || !(has_metadata || is_planned), "an object lacks chunks");
 }
 
+// The chunks, the metadata and the client's cleanup each reach another leader.
+void overwrite_across_a_leader_change(TaskWorld& world) {
+  world.api("STREAM.CREATE.OBJ_b",
+            R"({"name":"OBJ_b","subjects":["$O.b.>"],"num_replicas":3,"max_msg_size":200,)"
+            R"("allow_rollup_hdrs":true})");
+  wait_for_replicas(world, "OBJ_b");
+  LoadConnection client(world.stage(), world.nodes()[0], "upload", "answer");
+  const bool fits = one_in(world, 2);
+  for (const std::string version : {"old", "new"}) {
+    client.publish("$O.b.C." + version, "answer", "x");
+    client.publish("$O.b.C." + version, "answer",
+                   std::string(fits || version == "old" ? 100 : 300, 'x'));
+    client.flush();
+    world.wait(milliseconds(draw(world, 50)));
+    world.api("STREAM.LEADER.STEPDOWN.OBJ_b");
+    client.publish_with_headers("$O.b.M.name", "answer", "Nats-Rollup: sub\r\n",
+                                R"({"chunks":2,"nuid":")" + version + "\"}");
+    client.flush();
+    world.wait(seconds(2));
+  }
+  client.close();
+  const std::string stored = world.api("STREAM.MSG.GET.OBJ_b", R"({"last_by_subj":"$O.b.M.name"})");
+  require(number_in(stored, "seq") == (fits ? 6 : 3), "the wrong object is stored: " + stored);
+  world.api("STREAM.LEADER.STEPDOWN.OBJ_b");
+  world.ask("$JS.API.STREAM.PURGE.OBJ_b", R"({"filter":"$O.b.C.new"})");
+  world.wait(seconds(2));
+  require(number_in(world.api("STREAM.INFO.OBJ_b"), "messages") == (fits ? 5 : 3),
+          "the cleanup of an upload removes the wrong chunks");
+}
+
 // The signal to stop arrives with the backlog.
 void stop_after_a_pause(TaskWorld& world) {
   world.create_stream("S");
@@ -473,6 +503,48 @@ void pull_at_a_deposed_leader(TaskWorld& world) {
   worker.close();
 }
 
+// A route that falls behind slows the publishers of every shard, and loses nothing (ADR 28).
+void flood_a_paused_server(TaskWorld& world) {
+  constexpr std::uint64_t messages = 400;
+  LoadConnection reader(world.stage(), world.nodes()[1], "reader", "flood");
+  std::deque<LoadConnection> publishers;  // one on each shard
+  while (publishers.size() < world.nodes()[0].shards()) {
+    publishers.emplace_back(world.stage(), world.nodes()[0], "flood", "unused").allow_disconnect();
+  }
+  LoadConnection& publisher = publishers[world.random().below(publishers.size())];
+  world.wait(milliseconds(500));
+  world.inject({FaultKind::slow, {0, 1}, {}, 10'000'000, 5'000});
+  world.inject({FaultKind::freeze, {1}, {}, 1'000'000 + draw(world, 2'600'000), 0});
+  const std::string payload(50'000, 'x');
+  bool stops = one_in(world, 2);
+  std::uint64_t sent = 0;
+  std::uint64_t received = 0;
+  for (const Instant end = world.now() + seconds(10); received < messages && world.now() < end;) {
+    for (; sent < messages && publisher.has_capacity(); ++sent) {
+      publisher.publish("flood", {}, payload);
+    }
+    publisher.flush();
+    world.wait(milliseconds(1));
+    reader.read([&received](const Frame& /*frame*/) { ++received; });
+    if (sent == messages && publisher.is_drained() && std::exchange(stops, false)) {
+      world.inject({FaultKind::stop, {0}, {}, 300'000, 0});
+    }
+  }
+  require(received == messages, "a route has delivered only " + number_text(received));
+  reader.close();
+  std::ranges::for_each(publishers, &LoadConnection::close);
+}
+
+void configure_a_flood(Scenario& scenario) {
+  scenario.knobs.peer_write_deadline_ms = 10'000;  // the default
+  scenario.nodes[0].shards = scenario.seed % 3 == 0 ? 1 : 2;
+  scenario.configure_node = [](std::uint32_t node, Options& options) {
+    if (node == 0) {
+      options.limits.max_pending = 8 << 20;  // less than the flood
+    }
+  };
+}
+
 }  // namespace
 
 std::vector<Task> outage_tasks() {
@@ -491,6 +563,7 @@ std::vector<Task> outage_tasks() {
       {.name = "outages/unread", .play = publish_into_a_pause, .nodes = {3}},
       {.name = "outages/hub", .play = pause_the_hub_of_a_leaf, .nodes = {4}},
       {.name = "outages/object", .play = upload_across_a_leader_change, .nodes = {3}},
+      {.name = "outages/overwrite", .play = overwrite_across_a_leader_change, .nodes = {3}},
       {.name = "outages/late_stop", .play = stop_after_a_pause, .nodes = {3}},
       {.name = "outages/own_pull", .play = pull_at_a_deposed_leader, .nodes = {3}},
       {.name = "outages/store", .play = remove_through_a_failed_store, .nodes = {3}},
@@ -499,6 +572,12 @@ std::vector<Task> outage_tasks() {
     task.has_random_faults = false;
     task.configure = make_last_of_four_a_leaf;
   }
+  tasks.push_back({.name = "outages/flood",
+                   .play = flood_a_paused_server,
+                   .nodes = {3},
+                   .memory_mib = 256,
+                   .has_random_faults = false,
+                   .configure = configure_a_flood});
   return tasks;
 }
 
