@@ -10,8 +10,11 @@ constexpr Duration early_pre_vote_interval = milliseconds(60);
 
 }  // namespace
 
+// A candidate whose disk hangs cannot win, and each of its pre-votes would delay the others.
 Instant Election::timeout_at() const {
-  return may_campaign() ? std::min(timer_start_ + timeout_, early_pre_vote_at_) : Instant::never();
+  const bool awaits_disk = role_ == RaftRole::candidate && !granted_.contains(state_.context.self);
+  return may_campaign() && !awaits_disk ? std::min(timer_start_ + timeout_, early_pre_vote_at_)
+                                        : Instant::never();
 }
 
 void Election::on_leader_contact() {
@@ -194,6 +197,7 @@ Election::Result Election::finish_step() {
       !state_.is_vote_durable()) {
     return Result::open;
   }
+  reset_timer();
   request_votes();
   return count(state_.context.self, {false, true, state_.marker.is_stale()});
 }

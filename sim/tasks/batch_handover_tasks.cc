@@ -65,16 +65,18 @@ void hand_over_a_fast_batch(TaskWorld& world) {
           "a leader has continued a batch that had ended");
 }
 
-// The successor needs long to flush its vote, and the voters need long for theirs.
+// The successor needs long to flush its vote, and so do the voters. Or only its own disk hangs.
 void hand_over_on_slow_disks(TaskWorld& world) {
   world.create_stream("A");
   world.subscribe("ack");
   world.wait(seconds(2));
   const std::uint32_t target = (world.leader_of("A") + 1) % 3;
   const std::int64_t flush_us = 300'000 + draw(world, 1'100'000);
-  for (const Node& node : world.nodes()) {
-    const std::int64_t hang_us = flush_us + (node.number() == target ? 0 : 550'000);
-    world.inject({FaultKind::hang, {node.number()}, {}, hang_us, 0});
+  const bool hangs = one_in(world, 2);
+  world.inject({FaultKind::hang, {target}, {}, hangs ? 10'000'000 : flush_us, 0});
+  if (!hangs) {
+    world.inject(
+        {FaultKind::hang, {(target + 1) % 3, (target + 2) % 3}, {}, flush_us + 550'000, 0});
   }
   step_down_to(world, target);
   world.wait(milliseconds(50));
@@ -90,7 +92,8 @@ void hand_over_on_slow_disks(TaskWorld& world) {
             "a planned leader change fails a publish: " + std::string(frame.payload()));
   }
   require(sequence == messages, "a planned leader change leaves publishes unanswered");
-  require(world.leader_of("A") == target, "a planned leader change has become an election");
+  require(hangs || world.leader_of("A") == target,
+          "a planned leader change has become an election");
 }
 
 }  // namespace

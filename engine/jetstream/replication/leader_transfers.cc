@@ -14,7 +14,8 @@ namespace {
 
 // Longer than servers without a relay need to learn that a subscription is gone.
 constexpr Duration withdrawal_time = milliseconds(50);
-// A stream whose disk is stuck never drains. With the transfer, this stays below the relays' limit.
+// A stream whose disk is stuck never drains. With a quick transfer, this stays below the relays'
+// limit.
 constexpr Duration drain_time_max = seconds(3);
 static_assert(drain_time_max < LeaderRelay::hold_time_max);
 constexpr Duration drain_poll_interval = milliseconds(1);
