@@ -287,6 +287,11 @@ class Groups(SiteCase):
         for node in house[1:]:
             wait_interest(worker, node.connect("A"))
         self.count_copies(hub.connect("A"), "old", [worker], 1)
+        at_hub = hub.connect("A").sub("new", "1", "crew")
+        for node in house:
+            wait_interest(at_hub, node.connect("A"))
+        worker.sync().take()
+        self.count_copies(hub.connect("A"), "old", [worker, at_hub], 1)
 
 
 class Domains(SiteCase):
