@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "engine/delivery/route_backlog.h"
+
 namespace rubus {
 
 namespace {
@@ -130,8 +132,9 @@ void Departure::shut_down() {
   announce_shutdown();
   connections_.for_each_client(
       [](ClientConnection& session) { session.close(CloseReason::server_shutdown, true); });
-  // Routes and leaf connections still have to carry what the clients of other shards published.
-  has_clients() ? close_peers_within(drain_time_max) : close_peers();
+  // Routes and leaf connections still have to carry what the clients of other shards published. A
+  // route to a dead server may have paused those shards.
+  has_clients() ? close_peers_within(full_route_patience + drain_time_max) : close_peers();
 }
 
 void Departure::close_peers_within(Duration time) {

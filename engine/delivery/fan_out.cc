@@ -386,14 +386,18 @@ void slow_down(const FanOut& fan, const PeerLink& link) {
   }
 }
 
-// Another shard can only be paused as a whole, so that is the last resort.
+// Another shard can only be paused as a whole, so that is the last resort. Each time that the gate
+// opens, every publisher may add a message.
 void wait_for_route(const FanOut& fan, const PeerLink& link) {
-  const bool pauses_shard =
-      fan.source.kind == ConnectionKind::sibling && is_nearly_full(fan.step, link.wire);
+  const bool is_full = is_nearly_full(fan.step, link.wire);
+  const bool pauses_shard = is_full && fan.source.kind == ConnectionKind::sibling;
   if (fan.step.options->fast_producer_stall && (fan.source.client != nullptr || pauses_shard)) {
     const GateId gate = gate_of_route(link);
-    if (!fan.step.flow->is_closed(gate)) {
-      fan.step.flow->close(gate, fan.step.now + milliseconds(250), FlowControl::Scope::publishers);
+    if (is_full || !fan.step.flow->is_closed(gate)) {
+      const Instant opens_at = is_full
+                                   ? fan.step.now + full_route_patience - link.wire.stalled_for()
+                                   : fan.step.now + milliseconds(250);
+      fan.step.flow->close(gate, opens_at, FlowControl::Scope::publishers);
     }
     fan.delivery.pause_if_closed(fan.source, gate);
   }
@@ -405,9 +409,6 @@ void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
         [[unlikely]] {
       slow_down(fan, *link);
     }
-    if (is_route_behind(fan.step, *link)) [[unlikely]] {
-      wait_for_route(fan, *link);
-    }
     if (RecentConsumers::is_delivery(fan.shown.reply)) {
       link->note_delivery(fan.account, fan.shown.reply);
     }
@@ -416,6 +417,9 @@ void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
       fan.traced().to_link(*link, fan.account, fan.publish);
     } else {
       link->forward(fan.account, fan.publish, fan.source);
+    }
+    if (is_route_behind(fan.step, *link)) [[unlikely]] {
+      wait_for_route(fan, *link);
     }
   }
   fan.state.links.clear();

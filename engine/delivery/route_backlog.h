@@ -15,6 +15,8 @@ inline GateId gate_of_route(const PeerLink& link) {
   return (GateId{1} << 62U) + link.number().value;
 }
 
+inline constexpr Duration full_route_patience = seconds(4);
+
 inline bool is_nearly_full(const StepContext& step, const Wire& wire) {
   const auto max_pending = static_cast<std::uint64_t>(step.options->limits.max_pending);
   return wire.outbound().size() > std::min(max_pending / 2, step.memory.limit() / 4);
@@ -25,7 +27,7 @@ inline bool is_route_behind(const StepContext& step, const PeerLink& link) {
     return false;
   }
   if (is_nearly_full(step, link.wire)) {
-    return link.wire.stalled_for() < seconds(4);
+    return link.wire.stalled_for() < full_route_patience;
   }
   return link.wire.outbound().size() > step.memory.cap(shares::window) &&
          link.wire.stalled_for() < seconds(2);
