@@ -57,7 +57,8 @@ class Limits(ConsoleCase):
         self.browser.wait_for("the last values", "return document.querySelector('.tree')"
                               ".innerText.match(/ajar/g)?.length == 100")
         sp.wait_until(lambda: self.browser.text(".payload") == "ajar", "the last message")
-        self.assertNotIn("out of date", self.browser.text("main"))
+        # The values may have arrived live, before the console has read them again.
+        sp.wait_until(lambda: "out of date" not in self.browser.text("main"), "the warning's end")
 
     def test_live_warns_until_an_unstored_value_is_current(self):
         self.open("live?filter=loose.%3E", "No messages yet")
