@@ -62,7 +62,9 @@ void Departure::enter_lame_duck_mode() {
     }
   });
   peer_table_.announce_lame_duck();
-  close_peers_within(options.lame_duck_duration + hand_over_time_max + drain_time_max);
+  constexpr Duration duration_max = seconds(1'000'000'000);  // so that the sum cannot overflow
+  close_peers_within(std::min(options.lame_duck_duration, duration_max) + hand_over_time_max +
+                     drain_time_max);
 }
 
 // Streams that this server leads go to another one first, so that no publisher has to wait until
