@@ -250,6 +250,36 @@ void markers_after_a_restart(TaskWorld& world) {
   });
 }
 
+// A follower pauses its own publisher, so that the leader need not pause their whole route.
+void flood_through_a_follower(TaskWorld& world) {
+  world.create_stream("S");
+  const std::uint32_t leader = world.leader_of("S");
+  Node& follower = world.nodes()[(leader + 1) % 3];
+  LoadConnection reader(world.stage(), world.nodes()[leader], "reader", "notice");
+  LoadConnection flood(world.stage(), follower, "flood", "unused");
+  LoadConnection bystander(world.stage(), follower, "bystander", "unused");
+  world.wait(milliseconds(500));
+  world.inject({FaultKind::hang, {0, 1, 2}, {}, 1'500'000, 0});
+  const std::string payload(10'000, 'x');
+  for (const Instant end = world.now() + seconds(1); world.now() < end;) {
+    while (flood.has_capacity()) {
+      flood.publish("S.a", {}, payload);
+    }
+    flood.flush();
+    world.wait(milliseconds(1));
+  }
+  bystander.publish("notice", {}, {});
+  bystander.flush();
+  world.wait(milliseconds(50));
+  bool has_arrived = false;
+  reader.read([&has_arrived](const Frame& /*frame*/) { has_arrived = true; });
+  require(has_arrived, "a flood into a slow stream blocks the route of other clients");
+  for (LoadConnection* const each : {&reader, &flood, &bystander}) {
+    each->close();
+  }
+  world.wait(seconds(3));
+}
+
 }  // namespace
 
 std::vector<Task> flush_tasks() {
@@ -277,6 +307,12 @@ std::vector<Task> flush_tasks() {
                    .play = deliver_into_a_slow_stream,
                    .nodes = {3},
                    .store_mib = 128,
+                   .has_random_faults = false});
+  tasks.push_back({.name = "flushes/shared_route",
+                   .play = flood_through_a_follower,
+                   .nodes = {3},
+                   .store_mib = 128,
+                   .memory_mib = 64,
                    .has_random_faults = false});
   return tasks;
 }
