@@ -6,6 +6,7 @@
 #include "engine/base/text_number.h"
 #include "sim/tasks/memory_steps.h"
 #include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
 
 namespace rubus::sim {
 namespace {
