@@ -7,7 +7,6 @@
 #include "engine/accounts/account_imports.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
-#include "engine/delivery/route_backlog.h"
 #include "engine/mqtt_state/live_copy.h"
 #include "engine/routing/subject.h"
 #include "engine/routing/subscription_record.h"
@@ -161,7 +160,6 @@ void PeerLink::end(bool after_flush) {
   wire.disarm_all();
   intake.clear();
   leave();
-  context_.step.flow->open(gate_of_route(*this));
   context_.step.output->closes.push_back({wire.id(), after_flush});
 }
 
