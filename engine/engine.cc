@@ -7,6 +7,7 @@
 #include "engine/base/digest.h"
 #include "engine/base/ensure.h"
 #include "engine/base/visit.h"
+#include "engine/base/work_reserve.h"
 #include "engine/connections/account_updates.h"
 #include "engine/connections/connection_limits.h"
 #include "engine/delivery/route_backlog.h"
@@ -228,15 +229,12 @@ void Engine::end_step() {
   }
   memory_guard_.end_step();
   departure_.finish();
+  const Instant next_step = context_.now + nanoseconds(1);
   output.wake_at = std::min(
       {context_.timers.next(), jetstream_.wake_at(), departure_.wake_at(), flow_.wake_at(),
        logins_.wake_at(), operator_mode_ != nullptr ? operator_mode_->wake_at() : Instant::never(),
-       latency_->wake_at(), pause_notices_.wake_at()});
-  output.wake_at =
-      std::min(output.wake_at, std::max(mqtt_state_.wake_at(), context_.now + nanoseconds(1)));
-  if (!context_.slices.empty()) {
-    output.wake_at = std::min(output.wake_at, context_.now + nanoseconds(1));
-  }
+       latency_->wake_at(), pause_notices_.wake_at(), std::max(mqtt_state_.wake_at(), next_step),
+       context_.slices.empty() ? Instant::never() : next_step});
   context_.output = nullptr;
   context_.store = nullptr;
 }
@@ -264,6 +262,8 @@ void Engine::begin() {
 }
 
 void Engine::fire_timers() {
+  // Timers resume the requests and publishes that found the budget spent.
+  const WorkReserve reserve(context_.work, context_.options->work_per_step);
   Timer due;
   while (context_.timers.take_due(context_.now, due)) {
     if (due.kind == TimerKind::jetstream) {

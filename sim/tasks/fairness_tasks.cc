@@ -1,4 +1,5 @@
-// The largest user of memory is refused first, and small ones go on. See ADR 137.
+// The largest user of memory is refused first, and small ones go on (ADR 137). A client that uses
+// up every step's work allowance starves no other (ADR 130).
 #include <string>
 #include <vector>
 
@@ -74,6 +75,21 @@ void run_beside_abandoned_sessions(TaskWorld& world) {
           "an abandoned queue does not keep just its newest messages");
 }
 
+// Each page costs more than the allowance, and the next request arrives before the next step.
+void run_beside_constant_monitoring(TaskWorld& world) {
+  world.create_stream("A");
+  store_messages(world, "A.x", 1);
+  Node& leader = world.nodes()[world.leader_of("A")];
+  world.subscribe("answers");
+  for (const char* const subject : {"A.x", "$JS.API.STREAM.INFO.A", "$JS.API.DIRECT.GET.A.A.x"}) {
+    world.send({subject, "answers", {}, {}});
+    for (const Instant end = world.now() + milliseconds(200); world.take_received().empty();) {
+      require(world.now() < end, std::string("monitoring requests starve ") + subject);
+      world.monitor(leader, "/raftz?acc=$G");
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<Task> fairness_tasks() {
@@ -87,6 +103,11 @@ std::vector<Task> fairness_tasks() {
     task.has_random_faults = false;
     task.configure = [](Scenario& scenario) { scenario.knobs.mqtt = 1; };
   }
+  tasks.push_back({.name = "operations/constant_monitoring",
+                   .play = run_beside_constant_monitoring,
+                   .nodes = {3},
+                   .has_random_faults = false,
+                   .configure = [](Scenario& scenario) { scenario.knobs.work_per_step = 50; }});
   return tasks;
 }
 
