@@ -40,19 +40,6 @@ ConsumerRules rules_for(const ApiCall& call, const StreamConfig& stream, bool is
   return rules;
 }
 
-std::vector<const ConsumerConfig*> others_of(const StreamHost& home, std::string_view name) {
-  std::vector<const ConsumerConfig*> others;
-  if (home.stream().config().retention != Retention::workqueue) {
-    return others;  // nobody asks for them
-  }
-  for (const auto& [other, host] : home.consumers()) {
-    if (other != name && !host->state().config().feeds_stream()) {
-      others.push_back(&host->state().config());
-    }
-  }
-  return others;
-}
-
 // The lower of the stream's and the account's limit; the server's default if neither has one.
 std::int64_t consumer_limit(const ApiCall& call, const StreamHost& home) {
   const std::int64_t of_stream = home.stream().config().max_consumers;
@@ -167,8 +154,7 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
   const auto scaled = scaled_with(host.state().config(), home.stream().config());
   const ConsumerConfig& now = scaled.has_value() ? *scaled : host.state().config();
   if (call.refuses(check_update(now, wanted, request.action, host.is_bound())) ||
-      call.refuses(
-          check_beside(wanted, home.stream().config(), others_of(home, host.state().name())))) {
+      call.refuses(check_work_queue_rules(home, host.state().name(), wanted))) {
     return;
   }
   if (request.action != ConsumerAction::create &&
@@ -272,7 +258,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
   if (waits_for_start(call, *home, config) ||
       call.refuses(resolve_settings(call.context, *home, name, nullptr, config)) ||
       call.refuses(judge_room(call, *home, config)) ||
-      call.refuses(check_beside(config, home->stream().config(), others_of(*home, name)))) {
+      call.refuses(check_work_queue_rules(*home, name, config))) {
     return;
   }
   ConsumerHost& host = home->consumers().add(std::move(name), std::move(request.config));
@@ -481,7 +467,20 @@ std::optional<ApiError> check_restored_consumer(ApiCall& call, const StreamHost&
   if (!error.has_value()) {
     error = judge_room(call, host, config);
   }
-  return error.has_value() ? error : check_beside(config, stream, others_of(host, name));
+  return error.has_value() ? error : check_work_queue_rules(host, name, config);
+}
+
+std::optional<ApiError> check_work_queue_rules(const StreamHost& host, std::string_view name,
+                                               const ConsumerConfig& config) {
+  std::vector<const ConsumerConfig*> others;
+  if (host.stream().config().retention == Retention::workqueue) {
+    for (const auto& [other, consumer] : host.consumers()) {
+      if (other != name && !consumer->state().config().feeds_stream()) {
+        others.push_back(&consumer->state().config());
+      }
+    }
+  }
+  return check_beside(config, host.stream().config(), others);
 }
 
 std::span<const ApiEndpoint> consumer_endpoints() { return endpoints; }

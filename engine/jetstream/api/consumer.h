@@ -1,4 +1,4 @@
-// The checks for a consumer that comes from a backup: those that no update of its stream can fail.
+// The checks for a consumer that comes from a backup or a saved copy.
 #pragma once
 
 #include <optional>
@@ -9,8 +9,13 @@
 
 namespace rubus {
 
-// Also fills in the defaults. Does not answer the call.
+// The checks that no update of the stream can fail. Also fills in the defaults. Does not answer the
+// call.
 std::optional<ApiError> check_restored_consumer(ApiCall& call, const StreamHost& host,
                                                 std::string_view name, ConsumerConfig& config);
+
+// Whether a work queue allows `config` beside its consumers other than `name`.
+std::optional<ApiError> check_work_queue_rules(const StreamHost& host, std::string_view name,
+                                               const ConsumerConfig& config);
 
 }  // namespace rubus

@@ -2,9 +2,8 @@
 
 #include <optional>
 #include <utility>
-#include <vector>
 
-#include "engine/consumer/consumer_config_rules.h"
+#include "engine/jetstream/api/consumer.h"
 #include "engine/jetstream/api/stream_assignment.h"
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/host/stream_host.h"
@@ -15,19 +14,7 @@ namespace rubus {
 namespace {
 
 constexpr std::uint64_t work_per_consumer = 800;
-
-// On a work queue, the consumer that it has replaced may still be there.
-bool conflicts(const ConsumerConfig& config, const StreamHost& host) {
-  std::vector<const ConsumerConfig*> others;
-  if (host.stream().config().retention == Retention::workqueue) {
-    for (const auto& [name, consumer] : host.state().consumers().by_name()) {
-      if (!consumer->config().feeds_stream()) {
-        others.push_back(&consumer->config());
-      }
-    }
-  }
-  return check_beside(config, host.stream().config(), others).has_value();
-}
+constexpr std::uint64_t work_per_lookup = 8;
 
 }  // namespace
 
@@ -61,13 +48,15 @@ bool ConsumerRestore::run() {
 }
 
 bool ConsumerRestore::restore(const std::string& name, const std::string& text) {
+  context_.step.work.charge(work_per_lookup);
   std::optional<ConsumerConfig> config =
       host_.find_consumer(name) == nullptr ? read_saved_consumer(text) : std::nullopt;
   if (!config.has_value()) {
     return true;
   }
   context_.step.work.charge(work_per_consumer + host_.consumers().size());
-  if (conflicts(*config, host_)) {
+  // On a work queue, the consumer that it has replaced may still be there.
+  if (check_work_queue_rules(host_, name, *config).has_value()) {
     context_.step.log(
         LogLevel::warning,
         "JetStream memory stream " +
