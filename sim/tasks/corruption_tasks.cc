@@ -108,6 +108,26 @@ void get_past_corrupt_messages(TaskWorld& world) {
   require(mentions(direct(R"({"seq":2})"), "404"), "a get by sequence returns another message");
 }
 
+// The leader asks its followers about each message, and remembers only so many open questions.
+void get_past_many_corrupt_messages(TaskWorld& world) {
+  const std::uint64_t lost = 1050 + world.random().below(200);
+  world.create_stream("A");
+  store_fragile_messages(world, lost, 2000);
+  for (std::uint32_t node = 0; node < world.nodes().size(); ++node) {
+    corrupt_fragile_messages(world.nodes()[node]);
+  }
+  store_messages(world, "A.a", 1);  // the earlier two may share a checksum with the run
+  const std::uint32_t leader = world.leader_of("A");
+  const auto get = [&world] {
+    return world.request("$JS.API.STREAM.MSG.GET.A", R"({"seq":2,"next_by_subj":"A.a"})").raw;
+  };
+  get();
+  world.wait(seconds(5));
+  const std::string found = get();
+  require(number_in(found, "seq") > 1000, "a get stops in a run of corrupt messages: " + found);
+  require(world.leader_of("A") == leader, "messages that no replica has move the leader");
+}
+
 // One of two replicas starts with a corrupt log, so the other cannot be elected without its vote.
 void corrupt_the_log_of_a_pair(TaskWorld& world) {
   world.api("STREAM.CREATE.A",
@@ -222,6 +242,11 @@ std::vector<Task> corruption_tasks() {
           {.name = "copies/corrupt_get",
            .play = get_past_corrupt_messages,
            .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "copies/corrupt_run",
+           .play = get_past_many_corrupt_messages,
+           .nodes = {3},
+           .store_mib = 8,
            .has_random_faults = false},
           {.name = "copies/corrupt_leader",
            .play = fill_a_follower_from_a_corrupt_leader,

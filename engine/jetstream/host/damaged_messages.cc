@@ -28,39 +28,44 @@ bool DamagedMessages::is_kept_elsewhere() const { return log_.voters() > 1; }
 
 void DamagedMessages::tell(std::uint64_t sequence, std::string_view what, bool is_good) const {
   if (is_replicated_memory_log(log_.id())) {
-    return;  // no disk is at fault, and find() reports one message for many
+    return;  // no disk is at fault, and note() reports one message for many
   }
   step_.log(is_good ? LogLevel::info : LogLevel::error,
             "JetStream stream '" + account_.name() + " > " + stream_.config().name + "': message " +
                 number_text(sequence) + " " + std::string(what));
 }
 
-DamagedMessages::Damaged& DamagedMessages::find(std::uint64_t sequence) {
+void DamagedMessages::note(std::uint64_t sequence) {
+  if (lost_.has(sequence)) {
+    return;
+  }
+  if (!is_kept_elsewhere()) {
+    add_lost(sequence, "is corrupt on disk and will not be delivered; check the disk");
+    return;
+  }
+  log_.request_repair(sequence);
+  if (known_.contains(sequence)) {
+    return;
+  }
   if (known_.size() >= known_max) {
     known_.clear();
   }
-  if (is_kept_elsewhere() && !lost_.has(sequence)) {
-    log_.request_repair(sequence);
+  if (known_.empty() && lost_.empty() && is_replicated_memory_log(log_.id())) {
+    step_.log(LogLevel::warning,
+              "JetStream memory stream '" + account_.name() + " > " + stream_.config().name +
+                  "' lacks messages from sequence " + number_text(sequence) +
+                  " on; readers wait until every replica has answered, and messages that none "
+                  "has are deleted");
   }
-  const auto [known, is_new] = known_.try_emplace(sequence);
-  if (is_new && !lost_.has(sequence)) {
-    if (!is_kept_elsewhere()) {
-      lost_.add(sequence, sequence);
-    }
-    known->second.again_at = step_.now + patience;
-    if (known_.size() == 1 && is_replicated_memory_log(log_.id())) {
-      step_.log(LogLevel::warning,
-                "JetStream memory stream '" + account_.name() + " > " + stream_.config().name +
-                    "' lacks messages from sequence " + number_text(sequence) +
-                    " on; readers wait until every replica has answered, and messages that none "
-                    "has are deleted");
-    }
-    tell(sequence,
-         is_kept_elsewhere() ? "is corrupt on disk; requesting it from another replica"
-                             : "is corrupt on disk and will not be delivered; check the disk",
-         false);
-  }
-  return known->second;
+  known_[sequence].again_at = step_.now + patience;
+  tell(sequence, "is corrupt on disk; requesting it from another replica", false);
+}
+
+void DamagedMessages::add_lost(std::uint64_t sequence, std::string_view report) {
+  known_.erase(sequence);
+  lost_.remove(0, std::max<std::uint64_t>(stream_.messages().first(), 1) - 1);
+  lost_.add(sequence, sequence);
+  tell(sequence, report, false);
 }
 
 void DamagedMessages::on_mended(std::uint64_t sequence) {
@@ -70,18 +75,17 @@ void DamagedMessages::on_mended(std::uint64_t sequence) {
 }
 
 void DamagedMessages::on_lost(std::uint64_t sequence) {
-  if (!known_.contains(sequence) || lost_.has(sequence)) {
-    return;
+  if (!lost_.has(sequence)) {
+    add_lost(sequence, "is corrupt on every replica and will not be delivered; check the disks");
   }
-  lost_.add(sequence, sequence);
-  tell(sequence, "is corrupt on every replica and will not be delivered; check the disks", false);
 }
 
 std::optional<Instant> DamagedMessages::wait_for(std::uint64_t sequence, bool leads) {
-  Damaged& one = find(sequence);
-  if (!is_kept_elsewhere() || lost_.has(sequence)) {
+  note(sequence);
+  if (lost_.has(sequence)) {
     return std::nullopt;
   }
+  Damaged& one = known_[sequence];
   // Who cannot be asked may have it: leadership goes there, but not round and round.
   if (step_.now >= one.again_at && leads) {
     const bool is_leaving = !sends_snapshot(log_.group()) && log_.request_transfer();

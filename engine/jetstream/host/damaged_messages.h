@@ -27,7 +27,7 @@ class DamagedMessages {
                   const StreamLog& log)
       : step_(step), account_(account), stream_(stream), log_(log) {}
 
-  void note(std::uint64_t sequence) { find(sequence); }
+  void note(std::uint64_t sequence);
   // Another server has brought it.
   void on_mended(std::uint64_t sequence);
   // It is damaged wherever the stream is kept.
@@ -42,7 +42,7 @@ class DamagedMessages {
     Duration wait;
   };
 
-  Damaged& find(std::uint64_t sequence);
+  void add_lost(std::uint64_t sequence, std::string_view report);
   bool is_kept_elsewhere() const;
   void tell(std::uint64_t sequence, std::string_view what, bool is_good) const;
 
@@ -50,8 +50,9 @@ class DamagedMessages {
   const Account& account_;
   const Stream& stream_;
   const StreamLog& log_;
-  SortedMap<std::uint64_t, Damaged> known_;  // by sequence
-  SequenceSet lost_;                         // on all replicas; a search passes any number of them
+  SortedMap<std::uint64_t, Damaged> known_;  // by sequence, until repaired or lost
+  // On all replicas. A search passes any number of them, so the limit is a bit per stored message.
+  SequenceSet lost_;
 };
 
 }  // namespace rubus

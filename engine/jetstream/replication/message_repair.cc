@@ -24,7 +24,8 @@ bool is_meant(const MessageTable& messages, std::uint64_t sequence, std::string_
           messages.subject_of(sequence).name() == message->subject);
 }
 
-// A survivor can lack more messages than are asked for at a time.
+// Lost messages come in runs. A survivor of a memory stream can have many runs, and reading its
+// messages is cheap, so only its search goes on behind readable ones.
 void find_next_gap(JetStreamContext& context, StreamTable& streams, LogId log, std::uint64_t from) {
   constexpr std::uint32_t read_bytes = 65'536;
   const StreamHost* const home = streams.find(log);
@@ -35,7 +36,7 @@ void find_next_gap(JetStreamContext& context, StreamTable& streams, LogId log, s
                [&context, &streams](const MessagesRead& read) {
                  if (StreamHost* const host = streams.find(read.log); host && read.damaged != 0) {
                    host->replica().damaged().note(read.damaged);
-                 } else if (!read.messages.empty()) {
+                 } else if (!read.messages.empty() && is_replicated_memory_log(read.log)) {
                    find_next_gap(context, streams, read.log, read.messages.back().sequence + 1);
                  }
                });
@@ -172,9 +173,13 @@ void MessageRepair::note_damaged_there(MemberId from, GroupId group, std::uint64
     wanted_.erase(found);  // or a few lost messages would hold up the repair of all others
     home.replica().damaged().on_lost(sequence);
     // A lost entry had deleted it, and the survivor had freed it for a snapshot. See ADR 60.
-    if (is_replicated_memory_log(home.log_id()) && home.serves() &&
-        home.stream().messages().load_for_removal(sequence)) {
+    const bool is_memory = is_replicated_memory_log(home.log_id());
+    const bool must_remove =
+        is_memory && home.serves() && home.stream().messages().load_for_removal(sequence);
+    if (must_remove) {
       home.writer().remove_message(sequence, false);
+    }
+    if (must_remove || !is_memory) {
       find_next_gap(context_, streams_, home.log_id(), sequence + 1);
     }
     home.consumers().pump();
