@@ -16,6 +16,7 @@
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
+#include "engine/links/peer_links.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/wire/flow_control.h"
@@ -56,6 +57,20 @@ bool has_one_listener(const Account& account, std::string_view subject) {
   });
   return match.services.size() == 1 && match.plain.empty() && match.peers.empty() &&
          match.queues.empty();
+}
+
+// The server that has sent the message over a route may have passed it to an import or leaf node.
+bool may_answer_elsewhere(const Account& account, std::string_view subject) {
+  MatchResult match;
+  account.index().match(subject, match);
+  const auto is_import = [](const Subscription* each) {
+    return each->service->kind == ServiceKind::service_import;
+  };
+  const auto is_of_leaf = [](const Subscription* each) {
+    return each->origin != 0 || peer_kind_of(*each) == ConnectionKind::leaf;
+  };
+  return std::ranges::any_of(match.services, is_import) ||
+         std::ranges::any_of(match.peers, is_of_leaf);
 }
 
 }  // namespace
@@ -285,9 +300,10 @@ bool JetStream::pass_to_stream(const Service& service, const PublishCommand& pub
     return true;
   }
   // The sender's server saw a subscription with wildcards, so it did not report "no responders".
-  const bool owes_status =
-      source.kind == ConnectionKind::route || (source.kind == ConnectionKind::sibling &&
-                                               has_one_listener(*service.account, publish.subject));
+  const bool owes_status = source.kind == ConnectionKind::route
+                               ? !may_answer_elsewhere(*service.account, publish.subject)
+                               : source.kind == ConnectionKind::sibling &&
+                                     has_one_listener(*service.account, publish.subject);
   if (owes_status && state_ == State::serving &&
       (static_cast<Ear>(service.number) != Ear::domain_api || source.scope != LeaderScope::any)) {
     context_.post.send(*service.account, publish.reply, {},
