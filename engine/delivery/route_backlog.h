@@ -1,6 +1,7 @@
 // Back-pressure for a route whose other end reads, but more slowly than clients publish. Pausing
 // them keeps the route open and its delay short. A peer that has stopped reading may be dead,
-// so it pauses them only briefly. See ADR 28.
+// so it pauses them only briefly. A leaf node's connection to its hub pauses them only when it is
+// nearly full. See ADR 28.
 #pragma once
 
 #include <algorithm>
@@ -23,13 +24,14 @@ inline bool is_nearly_full(const StepContext& step, const Wire& wire) {
 }
 
 inline bool is_route_behind(const StepContext& step, const PeerLink& link) {
-  if (link.kind() != ConnectionKind::route) {
+  const bool is_route = link.kind() == ConnectionKind::route;
+  if (!is_route && !link.role.is_spoke) {
     return false;
   }
   if (is_nearly_full(step, link.wire)) {
     return link.wire.stalled_for() < full_route_patience;
   }
-  return link.wire.outbound().size() > step.memory.cap(shares::window) &&
+  return is_route && link.wire.outbound().size() > step.memory.cap(shares::window) &&
          link.wire.stalled_for() < seconds(2);
 }
 
