@@ -1,10 +1,12 @@
 // Delivery: one message, to clients, over links, to services.
 #include <algorithm>
+#include <utility>
 
 #include "engine/accounts/account_imports.h"
 #include "engine/accounts/service_latency.h"
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
+#include "engine/delivery/between_servers.h"
 #include "engine/delivery/hub_groups.h"
 #include "engine/delivery/imported_origin.h"
 #include "engine/delivery/queue_reroute.h"
@@ -13,7 +15,6 @@
 #include "engine/mqtt/session.h"
 #include "engine/peer/peer_link.h"
 #include "engine/routing/audience.h"
-#include "engine/routing/inbox_service.h"
 #include "engine/routing/internal_queues.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/reply_address.h"
@@ -269,6 +270,43 @@ std::uint64_t weight_of(const FanOut& fan, const QueueMatch& queue, Choice wante
   return sum;
 }
 
+void send_to_member(const FanOut& fan, const QueueMatch& queue, Subscription& remote) {
+  choose_link(fan, *remote.peer);
+  remote.peer->add_queue(queue.name);
+  if (ClientConnection* const from = fan.source.client; from != nullptr &&
+                                                        from->protocol() == ClientProtocol::nats &&
+                                                        !is_observer_queue(queue.name)) {
+    note_publisher_to_group(static_cast<ClientSession&>(*from), queue);
+  }
+  count_if_output(fan, remote);
+  fan.step.reached.mark(Reached::queue_served_remotely);
+}
+
+// A publisher's messages stay in order only if they all go to the same server of a leaf cluster.
+// That is the one behind the oldest leaf connection, or else behind the oldest route.
+[[gnu::noinline]] bool offer_to_cluster(const FanOut& fan, const QueueMatch& queue) {
+  const auto rank = [](const PeerLink& link) {
+    return std::pair(link.kind() != ConnectionKind::leaf, link.number().value);
+  };
+  const auto imported = std::ranges::min_element(queue.imported, {}, [&](const Subscription* each) {
+    return rank(*each->shadow->original->peer);
+  });
+  if (offer_one(fan, queue.imported, static_cast<std::size_t>(imported - queue.imported.begin()))) {
+    return true;
+  }
+  Subscription* best = nullptr;
+  for (Subscription* remote : queue.remotes) {
+    if (choice_of(fan, *remote) != Choice::none &&
+        (best == nullptr || rank(*remote->peer) < rank(*best->peer))) {
+      best = remote;
+    }
+  }
+  if (best != nullptr) {
+    send_to_member(fan, queue, *best);
+  }
+  return best != nullptr;
+}
+
 // The remote member at `place` when those of `wanted` stand in line by weight.
 bool offer_remote(const FanOut& fan, const QueueMatch& queue, Choice wanted, std::uint64_t place) {
   for (Subscription* remote : queue.remotes) {
@@ -276,15 +314,7 @@ bool offer_remote(const FanOut& fan, const QueueMatch& queue, Choice wanted, std
       continue;
     }
     if (place < remote->weight) {
-      choose_link(fan, *remote->peer);
-      remote->peer->add_queue(queue.name);
-      if (ClientConnection* const from = fan.source.client;
-          from != nullptr && from->protocol() == ClientProtocol::nats &&
-          !is_observer_queue(queue.name)) {
-        note_publisher_to_group(static_cast<ClientSession&>(*from), queue);
-      }
-      count_if_output(fan, *remote);
-      fan.step.reached.mark(Reached::queue_served_remotely);
+      send_to_member(fan, queue, *remote);
       return true;
     }
     place -= remote->weight;
@@ -314,6 +344,9 @@ bool offer_queue(const FanOut& fan, const QueueMatch& queue) {
   if (queue.remotes.empty() && queue.imported.empty()) [[likely]] {
     const std::size_t first = members <= 1 ? 0 : static_cast<std::size_t>(choice.below(members));
     return offer_one(fan, queue.members, first);
+  }
+  if (members == 0 && is_cluster_queue(queue.name)) [[unlikely]] {
+    return offer_to_cluster(fan, queue);
   }
   const std::uint64_t remote = weight_of(fan, queue, Choice::equal);
   if (members + remote > 0) {
@@ -459,33 +492,6 @@ void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
     }
   }
   fan.state.unfinished.clear();
-}
-
-// The MQTT state protocol carries the messages of every account, so even the clients and leaf nodes
-// of the system account can neither send nor receive it.
-[[gnu::noinline]] bool pass_between_servers(Account& account, const MessageSource& source,
-                                            const PublishCommand& publish,
-                                            const MatchResult& wanted) {
-  if (source.client != nullptr || source.via != nullptr ||
-      (source.peer != nullptr && source.kind != ConnectionKind::route)) {
-    return false;
-  }
-  bool is_taken = false;
-  for (const Subscription* remote : wanted.peers) {
-    if (remote->peer->kind() == ConnectionKind::route && remote->origin == 0 &&
-        remote->subject() == publish.subject &&
-        remote->peer->may_take(source, *remote, publish.subject)) {
-      remote->peer->set_scope(LeaderScope::any);
-      remote->peer->forward(account, publish, source);
-      is_taken = true;
-    }
-  }
-  for (const Subscription* local : wanted.services) {
-    if (local->service->kind == ServiceKind::inbox) {
-      is_taken = deliver_to_inbox(*local->service, publish) || is_taken;
-    }
-  }
-  return is_taken;
 }
 
 bool is_nats_client(const Subscription& subscription) {

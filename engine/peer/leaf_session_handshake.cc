@@ -346,7 +346,11 @@ void LeafSession::on_info(std::string_view json) {
   if (!is_dialed()) {
     link_.form.message_origins = link_.form.message_origins || info.message_origins;
     link_.windows.has_leaf_credit = link_.windows.has_leaf_credit || info.publish_credit;
-    link_.role.reads_paths = link_.role.reads_paths || info.message_paths;
+    // Such a leaf node notices a close. While it is silent, it may be chosen for its whole cluster.
+    if (info.message_paths && !std::exchange(link_.role.reads_paths, true) && link_.is_joined() &&
+        remote_cluster_ != link_.remote_name) {
+      silence_.start();
+    }
     link_.note_payload_limit(info.max_payload, info.added_headers);
     return;
   }

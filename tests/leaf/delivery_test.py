@@ -4,6 +4,7 @@
 Usage: delivery_test.py [--hub PATH] [--leaf PATH] [--shards N] [TEST]...
 """
 
+import base64
 import itertools
 import json
 import os
@@ -39,14 +40,17 @@ class SiteCase(LeafCase, StreamCase):
         return f'jetstream {{ store_dir: "{store}", domain: {domain} }}\n'
 
     def house(self, hub, top, linked, count=1, name="house"):
-        """Servers that join the hub with each account in `linked`."""
+        """Servers that join the hub with each account in `linked`. `top` may be a function of the
+        server's name."""
         remotes = "\n".join(
             f'{{url: "nats://{each}:{each}@127.0.0.1:{hub.leaf_port}", account: {each}}}'
             for each in linked)
         nodes = [self.node(f"{name}{number}", binary=leaf_case.LEAF) for number in range(count)]
         for node in nodes:
-            node.configure(top=f"{top}leafnodes {{ remotes: [{remotes}] }}", cluster_name=name,
-                           routes=[nodes[0].url], cluster="" if count > 1 else None).start()
+            own = top(node.name) if callable(top) else top
+            node.configure(top=f"{own}leafnodes {{ remotes: [{remotes}] }}", cluster_name=name,
+                           routes=[each.url for each in nodes],
+                           cluster="" if count > 1 else None).start()
         if count > 1:
             self.wait_mesh(nodes)
         for node in nodes:
@@ -302,6 +306,32 @@ class Domains(SiteCase):
         self.create(client, "KV_B", 1, subjects=["$KV.B.>"])
         self.publish(client, "$KV.B.key", "value")
         self.assertEqual(self.ask(hub.connect("A"), "STREAM.INFO.KV_B")["state"]["messages"], 1)
+
+    def test_a_cluster_stores_the_hubs_bucket_writes_in_order_and_confirms_its_acks(self):
+        plain = accounts(A="jetstream: enabled")
+        hub = self.hub(top=self.jetstream("hub", "hub") + plain).start()
+        nodes = self.house(hub, lambda name: self.jetstream(name, "home") + plain, ["A"], 3)
+        remote, local = hub.connect("A"), nodes[0].connect("A")
+        self.create(local, "S", 3, subjects=["$KV.B.>"])
+        self.create(remote, "S", 1)
+        workers = self.clients(nodes, "A")
+        for worker in workers:
+            wait_interest(worker, remote)
+        for number in range(60):
+            remote.pub("$JS.home.API.$KV.B.key", str(number))
+        remote.sync()
+        sp.wait_until(lambda: self.ask(local, "STREAM.INFO.S")["state"]["messages"] >= 60, "puts")
+        stored = [self.ask(local, "STREAM.MSG.GET.S", json.dumps({"seq": sequence}))["message"]
+                  for sequence in range(1, 61)]
+        self.assertEqual([int(base64.b64decode(each["data"])) for each in stored], list(range(60)))
+
+        # The cluster's own stream has the same name, but not the consumer.
+        self.ask(remote, "CONSUMER.CREATE.S.C", json.dumps(
+            {"stream_name": "S", "config": {"durable_name": "C", "ack_policy": "explicit"}}))
+        for worker in workers:
+            self.publish(remote, "s.job", "job")
+            job = self.request(worker, "$JS.hub.API.CONSUMER.MSG.NEXT.S.C", wait_s=sp.DEADLINE_S)
+            self.assertIsNotNone(self.request(worker, job.reply, "+ACK", wait_s=sp.DEADLINE_S))
 
     def test_a_request_for_the_own_domain_stays_at_home(self):
         hub = self.hub(top=accounts(A="")).start()

@@ -321,7 +321,11 @@ void serve_mapped_groups(TaskWorld& world) {
     for (auto& [subject, members] : receivers) {
       std::size_t copies = 0;
       for (SiteClient& member : members) {
-        copies += member.take().size();
+        for (const Frame& frame : member.take()) {
+          require(subject != "t.*" || frame.payload() == number_text(copies),
+                  "a subscriber behind a mapping gets messages out of order");
+          ++copies;
+        }
       }
       require(copies == messages, "'" + subject + "' got " + number_text(copies) + " copies of " +
                                       number_text(messages) + " messages");
@@ -335,6 +339,54 @@ void serve_mapped_groups(TaskWorld& world) {
   owner.create_stream("jobs", plan.sites().front().nodes);
   owner.create_consumer("PUSH", R"("deliver_subject":"t.old")");
   publish_and_count(owner, "jobs");
+}
+
+// A server of the first leaf site stops without closing its connections.
+void map_beside_a_silent_server(TaskWorld& world) {
+  const NetworkPlan plan(world.stage().scenario.seed);
+  const NetworkPlan::Site& site = plan.sites()[1];
+  const auto silent = static_cast<std::uint32_t>(world.random().below(site.nodes));
+  const NetworkPlan::Site survivor{site.first_node + (silent + 1) % site.nodes, 1, {}};
+  SiteClient reader(world, survivor, "guest", "t.new");
+  SiteClient publisher(world, plan.sites().front(), "guest", {});
+  world.wait(seconds(2));
+  if (site.nodes > 1) {
+    world.inject({FaultKind::freeze, {site.first_node + silent}, {}, 10'000'000, 0});
+  }
+  world.wait(seconds(7));
+  constexpr std::size_t messages = 20;
+  for (std::size_t count = 0; count < messages; ++count) {
+    publisher.publish("t.old", {});
+  }
+  world.wait(seconds(1));
+  require(reader.take().size() == messages, "a silent server takes the messages of its cluster");
+  world.end_faults();
+}
+
+// A leaf node's client publishes more than `max_pending`, and faster than the link carries.
+void flood_a_hub(TaskWorld& world) {
+  constexpr std::uint64_t messages = 400;
+  const NetworkPlan plan(world.stage().scenario.seed);
+  const std::uint32_t leaf = plan.sites()[1].first_node;
+  SiteClient reader(world, plan.sites().front(), "guest", "flood");
+  LoadConnection publisher(world.stage(), world.nodes()[leaf], "flood", "unused", "guest");
+  world.wait(seconds(2));
+  for (std::uint32_t hub = 0; hub < plan.sites().front().nodes; ++hub) {
+    world.inject({FaultKind::slow, {hub, leaf}, {}, 20'000'000, 5'000});
+  }
+  const std::string payload(50'000, 'x');
+  std::uint64_t sent = 0;
+  std::uint64_t received = 0;
+  for (const Instant end = world.now() + seconds(20); received < messages && world.now() < end;) {
+    for (; sent < messages && publisher.has_capacity(); ++sent) {
+      publisher.publish("flood", {}, payload);
+    }
+    publisher.flush();
+    world.wait(milliseconds(1));
+    received += reader.take().size();
+  }
+  require(received == messages, "a leaf connection has delivered only " + number_text(received));
+  publisher.close();
 }
 
 void draw_network(Scenario& scenario) { NetworkPlan(scenario.seed).shape(scenario); }
@@ -388,6 +440,19 @@ std::vector<Task> network_tasks() {
            .store_mib = 32,
            .has_random_faults = false,
            .configure = draw_network_with_mapping},
+          {.name = "networks/silent_server",
+           .play = map_beside_a_silent_server,
+           .has_random_faults = false,
+           .configure = draw_network_with_mapping},
+          {.name = "networks/uplink",
+           .play = flood_a_hub,
+           .memory_mib = 256,
+           .has_random_faults = false,
+           .configure =
+               [](Scenario& scenario) {
+                 draw_network_for_workers(scenario);
+                 scenario.knobs.max_pending = 8 << 20;
+               }},
           {.name = "networks/one_connection",
            .play = share_one_connection,
            .nodes = {3},
