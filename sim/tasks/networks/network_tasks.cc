@@ -363,7 +363,7 @@ void map_beside_a_silent_server(TaskWorld& world) {
   world.end_faults();
 }
 
-// A leaf node's client publishes more than `max_pending`, and faster than the link carries.
+// A leaf node's client publishes more than `max_pending` while the slow link to its hub stalls.
 void flood_a_hub(TaskWorld& world) {
   constexpr std::uint64_t messages = 400;
   const NetworkPlan plan(world.stage().scenario.seed);
@@ -373,6 +373,7 @@ void flood_a_hub(TaskWorld& world) {
   world.wait(seconds(2));
   for (std::uint32_t hub = 0; hub < plan.sites().front().nodes; ++hub) {
     world.inject({FaultKind::slow, {hub, leaf}, {}, 20'000'000, 5'000});
+    world.inject({FaultKind::clog, {leaf, hub}, {}, 3'000'000, 0});
   }
   const std::string payload(50'000, 'x');
   std::uint64_t sent = 0;
