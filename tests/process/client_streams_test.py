@@ -20,9 +20,9 @@ from client_case import FAILED, MISUSED, NOTHING, ClientCase, clean_environment,
 
 
 class StreamCase(ClientCase):
-    def serve(self, name="data", **options):
+    def serve(self, name="data", *arguments, **options):
         place = os.path.join(self.workspace.path, name)
-        server = self.start("-js", "-sd", place, **options)
+        server = self.start("-js", "-sd", place, *arguments, **options)
         sp.wait_until(lambda: self.run_tool("stream", "ls", "-s", self.url(server))[0] == 0,
                       "streams are there")
         return server
@@ -267,6 +267,19 @@ class Copy(StreamCase):
             sp.wait_until(lambda: self.streams(origin)[0]["state"]["messages"] == 2, "the messages")
         self.assertIn("Copied 2 messages", self.copy(origin, server, "S"))
         self.assertIn('on "s.*"', self.ask(server, "stream", "get", "S", "1"))
+
+    def test_messages_behind_wide_gaps_are_downloaded_about_once(self):
+        origin, server = self.serve("origin", "-m", sp.free_port()), self.serve()
+        self.ask(origin, "stream", "add", "S", "--subjects", "s.*")
+        client = self.connect(origin)
+        for _ in range(20):
+            for _ in range(100):
+                client.pub("s.gap")
+            client.replies("s.kept", b"x" * 20_000)
+        self.ask(origin, "request", "$JS.API.STREAM.PURGE.S", json.dumps({"filter": "s.gap"}))
+        self.assertIn("Copied 20 messages", self.copy(origin, server, "S"))
+        # Only the first message comes once for each of 64 questions, in base64.
+        self.assertLess(origin.get_json("/varz")["out_bytes"], (64 + 2 * 20) * 27_000)
 
     def test_the_history_is_not_republished(self):
         origin, server = self.serve_both()

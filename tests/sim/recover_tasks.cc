@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "io/repair/quorum_recovery.h"
+#include "sim/tasks/memory_steps.h"
 #include "sim/tasks/task.h"
 #include "sim/world/world.h"
 #include "tests/sim/components.h"
@@ -11,8 +12,8 @@
 namespace rubus::sim {
 namespace {
 
-// The power fails during disk operation number `cut_at`; negative: never.
-void run_recover(Node& node, std::int64_t cut_at) {
+// The power fails during disk operation number `cut_at`; negative: never. Returns the report.
+std::string run_recover(Node& node, std::int64_t cut_at) {
   BlockPool blocks;
   SimDisk& disk = node.disk(0);
   io::StoredLogs store([&](const DiskOp& op, const Slice& /*buffer*/) {
@@ -32,6 +33,7 @@ void run_recover(Node& node, std::int64_t cut_at) {
   });
   require(is_cut || error.empty(), error);
   disk.lose_power();
+  return recovery.report();
 }
 
 // Server 0, to which the client is connected, then leads the stream and the meta group.
@@ -162,6 +164,34 @@ void recover_after_replaced_consumer(TaskWorld& world) {
           "the deleted consumer has replaced its successor: " + info);
 }
 
+// The message lies before the last checkpoint, so opening the store does not read it.
+void recover_with_a_corrupt_message(TaskWorld& world) {
+  const std::string payload = "the payload that a disk loses";
+  world.create_stream("A");
+  world.request("A.x", payload + std::string(40'000, 'x'));
+  publish_many(world, long_subjects("A.filler", 1), 2000, 1000);
+  world.wait(seconds(15));
+  for (Node& node : world.nodes()) {
+    node.end(false);
+  }
+  SimDisk& disk = world.nodes()[0].disk(0);
+  for (const DiskFile file : disk.files()) {
+    if (const std::size_t at = disk.read(file, 0, disk.size_of(file)).find(payload);
+        at != std::string::npos) {
+      disk.overwrite(file, at, "corrupt!");
+    }
+  }
+  const std::string report = run_recover(world.nodes()[0], -1);
+  require(mentions(report, "INCOMPLETE") && mentions(report, "message 1 of log"),
+          "the report omits a corrupt message: " + report);
+  world.nodes()[1].lose_files();
+  world.nodes()[2].lose_files();
+  for (Node& node : world.nodes()) {
+    node.start_later(1000);
+  }
+  world.end_faults();
+}
+
 // Leaders with slow disks step down during a transfer, which then starts again. Afterwards the
 // follower alone must have every message.
 void interrupt_a_snapshot(TaskWorld& world) {
@@ -196,6 +226,7 @@ std::vector<Task> recover_tasks() {
       // A larger store saves fewer checkpoints.
       {.name = "committed_deletion", .play = recover_after_committed_deletion, .store_mib = 256},
       {.name = "replaced_consumer", .play = recover_after_replaced_consumer, .store_mib = 256},
+      {.name = "corrupt_message", .play = recover_with_a_corrupt_message},
       {.name = "during_update", .play = recover_during_update},
       {.name = "interrupted_snapshot", .play = interrupt_a_snapshot},
   };
