@@ -161,6 +161,12 @@ std::optional<GateId> PublishWindows::closed_gate(const MatchResult& listeners) 
       return gate;
     }
   }
+  const auto is_api = [](const Subscription* each) {
+    return each->service->kind == ServiceKind::jetstream;
+  };
+  if (step_.flow->is_closed(api_gate) && std::ranges::any_of(listeners.services, is_api)) {
+    return api_gate;
+  }
   for (const Subscription* const each : listeners.peers) {
     const PublishWindows& onward = each->peer->windows;
     const Window* const window = is_leaf_ && &onward != this ? onward.find(*each) : nullptr;

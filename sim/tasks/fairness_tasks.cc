@@ -1,5 +1,5 @@
 // The largest user of memory is refused first, and small ones go on (ADR 137). A client that uses
-// up every step's work allowance starves no other (ADR 130).
+// up every step's work allowance starves no other (ADR 130), and none fills a route (ADR 28).
 #include <string>
 #include <vector>
 
@@ -7,6 +7,7 @@
 #include "sim/tasks/memory_steps.h"
 #include "sim/tasks/mqtt_device.h"
 #include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
 
 namespace rubus::sim {
 namespace {
@@ -90,6 +91,37 @@ void run_beside_constant_monitoring(TaskWorld& world) {
   }
 }
 
+// The leader reads nothing for a moment. Its route then carries one window of requests at most.
+void run_beside_a_flood_of_requests(TaskWorld& world) {
+  constexpr std::uint64_t requests = 12'000;
+  world.create_stream("A");
+  const std::uint32_t leader = world.leader_of("A");
+  Node& follower = world.nodes()[(leader + 1) % 3];
+  LoadConnection flood(world.stage(), follower, "flood", "answers");
+  world.wait(milliseconds(500));
+  world.inject({FaultKind::freeze, {leader}, {}, 400'000, 0});
+  std::uint64_t sent = 0;
+  std::uint64_t answered = 0;
+  const auto exchange = [&] {
+    for (; sent < requests && flood.has_capacity(); ++sent) {
+      flood.publish("$JS.API.DIRECT.GET.A.A.x", "answers", {});
+    }
+    flood.flush();
+    world.wait(milliseconds(1));
+    flood.read([&answered](const Frame& /*frame*/) { ++answered; });
+  };
+  for (const Instant end = world.now() + milliseconds(350); world.now() < end;) {
+    exchange();
+  }
+  const std::string busiest = world.monitor(follower, "/connz?sort=msgs_from&limit=1");
+  require(number_in(busiest, "in_msgs") < requests / 2, "a flood of requests fills the route");
+  for (const Instant end = world.now() + seconds(10); answered < requests;) {
+    require(world.now() < end, "a paused client gets only " + number_text(answered) + " answers");
+    exchange();
+  }
+  flood.close();
+}
+
 }  // namespace
 
 std::vector<Task> fairness_tasks() {
@@ -108,6 +140,11 @@ std::vector<Task> fairness_tasks() {
                    .nodes = {3},
                    .has_random_faults = false,
                    .configure = [](Scenario& scenario) { scenario.knobs.work_per_step = 50; }});
+  tasks.push_back({.name = "operations/request_flood",
+                   .play = run_beside_a_flood_of_requests,
+                   .nodes = {3},
+                   .memory_mib = 256,
+                   .has_random_faults = false});
   return tasks;
 }
 

@@ -84,6 +84,7 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
     context_.growth.on_left(node.id);
   };
   links_.on_frame = [this](MemberId from, const Slice& frame) { return on_frame(from, frame); };
+  // API requests take credit like a stream's messages, or a flood of them would fill the route.
   context_.step.flow->is_remote_stream =
       [this](std::string_view server_id, std::string_view account, std::string_view subject) {
         const auto& peers = links_.all();
@@ -92,7 +93,8 @@ Replication::Replication(JetStreamContext& context, StreamTable& streams, Member
                              return links_.find(peer.first)->server_id == server_id &&
                                     catalogue_.peer_level(peer.first) >= feature::publish_credit;
                            }) &&
-               has_stream_subject(catalogue_.certain(), account, subject);
+               (subject.starts_with("$JS.API.") ||
+                has_stream_subject(catalogue_.certain(), account, subject));
       };
 }
 
