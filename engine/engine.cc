@@ -418,8 +418,8 @@ void Engine::on(const BytesSent& sent) {
       sent.connection, [&sent](ClientConnection& session) { session.on_sent(sent.count); },
       [this, &sent](auto& peer) {
         peer.on_sent(sent.count);
-        if (!is_route_behind(context_, peer.link())) {
-          flow_.open(gate_of_route(peer.link()));
+        if (!is_link_behind(context_, peer.link())) {
+          flow_.open(gate_of_link(peer.link()));
         }
       });
 }

@@ -419,23 +419,6 @@ void slow_down(const FanOut& fan, const PeerLink& link) {
   }
 }
 
-// Another shard can only be paused as a whole, so that is the last resort. Each time that the gate
-// opens, every publisher may add a message.
-void wait_for_route(const FanOut& fan, const PeerLink& link) {
-  const bool is_full = is_nearly_full(fan.step, link.wire);
-  const bool pauses_shard = is_full && fan.source.kind == ConnectionKind::sibling;
-  if (fan.step.options->fast_producer_stall && (fan.source.client != nullptr || pauses_shard)) {
-    const GateId gate = gate_of_route(link);
-    if (is_full || !fan.step.flow->is_closed(gate)) {
-      const Instant opens_at = is_full
-                                   ? fan.step.now + full_route_patience - link.wire.stalled_for()
-                                   : fan.step.now + milliseconds(250);
-      fan.step.flow->close(gate, opens_at, FlowControl::Scope::publishers);
-    }
-    fan.delivery.pause_if_closed(fan.source, gate);
-  }
-}
-
 void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
   for (PeerLink* link : fan.state.links) {
     if (link->is_sibling() ? link->is_full_sibling() : is_filling(fan.step, link->wire))
@@ -451,8 +434,8 @@ void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
     } else {
       link->forward(fan.account, fan.publish, fan.source);
     }
-    if (is_route_behind(fan.step, *link)) [[unlikely]] {
-      wait_for_route(fan, *link);
+    if (is_link_behind(fan.step, *link)) [[unlikely]] {
+      wait_for_link(fan.step, fan.delivery, fan.source, fan.publish, *link);
     }
   }
   fan.state.links.clear();
@@ -478,6 +461,9 @@ void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
           .to_importing_leaf(*each.link, fan.account, message.command(), each.allows_trace);
     } else {
       each.link->forward(*each.importer, message.command(), source);
+    }
+    if (is_link_behind(fan.step, *each.link)) {
+      wait_for_link(fan.step, fan.delivery, fan.source, fan.publish, *each.link);
     }
   }
   fan.state.imported.clear();

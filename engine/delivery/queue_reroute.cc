@@ -14,7 +14,7 @@ namespace {
 
 // Nothing slows the sender down for such a copy, so it must not fill a link.
 bool has_capacity(const StepContext& step, const PeerLink& link) {
-  return !link.is_full_sibling() && !(step.memory.is_tight() && is_route_behind(step, link)) &&
+  return !link.is_full_sibling() && !(step.memory.is_tight() && is_link_behind(step, link)) &&
          std::cmp_less(link.wire.outbound().size(), step.options->limits.max_pending / 2);
 }
 

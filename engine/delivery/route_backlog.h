@@ -12,7 +12,9 @@
 
 namespace rubus {
 
-inline GateId gate_of_route(const PeerLink& link) {
+class Delivery;
+
+inline GateId gate_of_link(const PeerLink& link) {
   return (GateId{1} << 62U) + link.number().value;
 }
 
@@ -23,7 +25,7 @@ inline bool is_nearly_full(const StepContext& step, const Wire& wire) {
   return wire.outbound().size() > std::min(max_pending / 2, step.memory.limit() / 4);
 }
 
-inline bool is_route_behind(const StepContext& step, const PeerLink& link) {
+inline bool is_link_behind(const StepContext& step, const PeerLink& link) {
   const bool is_route = link.kind() == ConnectionKind::route;
   if (!is_route && !link.role.is_spoke) {
     return false;
@@ -34,5 +36,10 @@ inline bool is_route_behind(const StepContext& step, const PeerLink& link) {
   return is_route && link.wire.outbound().size() > step.memory.cap(shares::window) &&
          link.wire.stalled_for() < seconds(2);
 }
+
+// Call after `publish` has been forwarded. Another shard can only be paused as a whole, so that is
+// the last resort. Each time that the gate opens, every publisher may add a message.
+void wait_for_link(const StepContext& step, const Delivery& delivery, const MessageSource& source,
+                   const PublishCommand& publish, const PeerLink& link);
 
 }  // namespace rubus

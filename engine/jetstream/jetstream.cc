@@ -17,6 +17,7 @@
 #include "engine/jetstream/quarantine.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/links/peer_links.h"
+#include "engine/routing/internal_queues.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/wire/flow_control.h"
@@ -59,8 +60,11 @@ bool has_one_listener(const Account& account, std::string_view subject) {
          match.queues.empty();
 }
 
-// The server that has sent the message over a route may have passed it to an import or leaf node.
-bool may_answer_elsewhere(const Account& account, std::string_view subject) {
+// The server that has sent an ack over a route may have passed it to an import or leaf node, too.
+bool may_confirm_elsewhere(const Account& account, std::string_view subject) {
+  if (!subject.starts_with("$JS.ACK.")) {
+    return false;
+  }
   MatchResult match;
   account.index().match(subject, match);
   const auto is_import = [](const Subscription* each) {
@@ -70,7 +74,8 @@ bool may_answer_elsewhere(const Account& account, std::string_view subject) {
     return each->origin != 0 || peer_kind_of(*each) == ConnectionKind::leaf;
   };
   return std::ranges::any_of(match.services, is_import) ||
-         std::ranges::any_of(match.peers, is_of_leaf);
+         std::ranges::any_of(match.peers, is_of_leaf) ||
+         std::ranges::any_of(match.queues, is_cluster_queue, &QueueMatch::name);
 }
 
 }  // namespace
@@ -301,7 +306,7 @@ bool JetStream::pass_to_stream(const Service& service, const PublishCommand& pub
   }
   // The sender's server saw a subscription with wildcards, so it did not report "no responders".
   const bool owes_status = source.kind == ConnectionKind::route
-                               ? !may_answer_elsewhere(*service.account, publish.subject)
+                               ? !may_confirm_elsewhere(*service.account, publish.subject)
                                : source.kind == ConnectionKind::sibling &&
                                      has_one_listener(*service.account, publish.subject);
   if (owes_status && state_ == State::serving &&

@@ -181,7 +181,7 @@ void LeafSession::join() {
   link_.send("LS+ " + table_.loop_subject(*link_.account) + "\r\n");
   keepalive_at_ =
       context_.step.now + std::min(context_.step.options->leaf.ping_interval, first_ping_max);
-  // Only the end that dialed can open a replacement, and the other end might not notice a close.
+  // The other end waits for on_info(), because not every leaf node would notice a close.
   silence_.start(is_dialed());
   arm_ping_timer();
   table_.on_joined(*this);
@@ -346,11 +346,13 @@ void LeafSession::on_info(std::string_view json) {
   if (!is_dialed()) {
     link_.form.message_origins = link_.form.message_origins || info.message_origins;
     link_.windows.has_leaf_credit = link_.windows.has_leaf_credit || info.publish_credit;
-    // Such a leaf node notices a close. While it is silent, it may be chosen for its whole cluster.
-    if (info.message_paths && !std::exchange(link_.role.reads_paths, true) && link_.is_joined() &&
-        remote_cluster_ != link_.remote_name) {
+    // A leaf node that reads paths watches the connection too, so it notices a close. A silent
+    // server of a cluster must go, because it may be the one that runs the imports for all.
+    const bool is_in_cluster = remote_cluster_ != link_.remote_name;
+    if (info.message_paths && !link_.role.reads_paths && link_.is_joined() && is_in_cluster) {
       silence_.start();
     }
+    link_.role.reads_paths = link_.role.reads_paths || info.message_paths;
     link_.note_payload_limit(info.max_payload, info.added_headers);
     return;
   }

@@ -307,13 +307,14 @@ MessageSource PeerLink::source_of(const PeerMessage& message) {
   if (role.is_spoke) {
     source.hub = role.origin;
     const bool is_chosen = std::ranges::find(source.queues, cluster_queue) != source.queues.end();
-    // The hub sends it to every server, which keeps its order even if the hub chooses at random.
+    // nats-server chooses at random, which would reorder bucket writes. It also sends them to each
+    // server, as it does all requests for this domain.
     const std::string_view subject = message.message.subject;
-    const bool is_bucket_write = !domain_prefix.empty() && subject.starts_with(domain_prefix) &&
-                                 subject.substr(domain_prefix.size()).starts_with('$');
-    source.hub_copy = cluster_queue.empty() || is_bucket_write ? HubCopy::each
-                      : is_chosen                              ? HubCopy::chosen
-                                                               : HubCopy::other;
+    const bool is_for_each =
+        cluster_queue.empty() ||
+        (!form.message_origins && !domain_prefix.empty() && subject.starts_with(domain_prefix) &&
+         subject.substr(domain_prefix.size()).starts_with("$KV."));
+    source.hub_copy = is_for_each ? HubCopy::each : is_chosen ? HubCopy::chosen : HubCopy::other;
   }
   return source;
 }

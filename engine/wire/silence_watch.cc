@@ -79,8 +79,10 @@ bool SilenceWatch::on_timer(Instant deadline) {
   }
   if (step_.now >= ping_at_) {
     ping_at_ = step_.now + watch_ping_interval;
-    // A server that does not read answers no PING, so it shows by its own that it is alive.
-    if ((judges_ && unanswered_ == 0) || is_paused) {
+    // A server that does not read, or reads a long backlog, answers no PING. It shows by its own
+    // that it is alive.
+    const bool is_reading = waiting_since_ > last_ping_at_;
+    if ((judges_ && (unanswered_ == 0 || is_reading)) || is_paused) {
       ping();
     }
   }

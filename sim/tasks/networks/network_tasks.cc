@@ -345,14 +345,15 @@ void serve_mapped_groups(TaskWorld& world) {
 void map_beside_a_silent_server(TaskWorld& world) {
   const NetworkPlan plan(world.stage().scenario.seed);
   const NetworkPlan::Site& site = plan.sites()[1];
+  if (site.nodes == 1) {
+    return;
+  }
   const auto silent = static_cast<std::uint32_t>(world.random().below(site.nodes));
   const NetworkPlan::Site survivor{site.first_node + (silent + 1) % site.nodes, 1, {}};
   SiteClient reader(world, survivor, "guest", "t.new");
   SiteClient publisher(world, plan.sites().front(), "guest", {});
   world.wait(seconds(2));
-  if (site.nodes > 1) {
-    world.inject({FaultKind::freeze, {site.first_node + silent}, {}, 10'000'000, 0});
-  }
+  world.inject({FaultKind::freeze, {site.first_node + silent}, {}, 10'000'000, 0});
   world.wait(seconds(7));
   constexpr std::size_t messages = 20;
   for (std::size_t count = 0; count < messages; ++count) {

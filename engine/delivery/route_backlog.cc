@@ -1,0 +1,30 @@
+#include "engine/delivery/route_backlog.h"
+
+#include "engine/delivery.h"
+
+namespace rubus {
+
+[[gnu::noinline]] void wait_for_link(const StepContext& step, const Delivery& delivery,
+                                     const MessageSource& source, const PublishCommand& publish,
+                                     const PeerLink& link) {
+  // A hub may be slow for hours. Only the message that completes such a portion pauses its sender,
+  // so light publishers go on beside a flood.
+  constexpr std::size_t portion_bytes = 65'536;
+  const std::size_t bytes = publish.subject.size() + publish.reply.size() + publish.total_size;
+  if (link.role.is_spoke && link.wire.outbound().size() % portion_bytes >= bytes) {
+    return;
+  }
+  const bool is_full = is_nearly_full(step, link.wire);
+  const bool pauses_shard = is_full && source.kind == ConnectionKind::sibling;
+  if (step.options->fast_producer_stall && (source.client != nullptr || pauses_shard)) {
+    const GateId gate = gate_of_link(link);
+    if (is_full || !step.flow->is_closed(gate)) {
+      const Instant opens_at = is_full ? step.now + full_route_patience - link.wire.stalled_for()
+                                       : step.now + milliseconds(250);
+      step.flow->close(gate, opens_at, FlowControl::Scope::publishers);
+    }
+    delivery.pause_if_closed(source, gate);
+  }
+}
+
+}  // namespace rubus
