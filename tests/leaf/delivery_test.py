@@ -333,6 +333,25 @@ class Domains(SiteCase):
             job = self.request(worker, "$JS.hub.API.CONSUMER.MSG.NEXT.S.C", wait_s=sp.DEADLINE_S)
             self.assertIsNotNone(self.request(worker, job.reply, "+ACK", wait_s=sp.DEADLINE_S))
 
+    def test_an_imported_ack_is_confirmed_beside_a_stream_of_the_same_name(self):
+        exported = ('jetstream: enabled, exports: [{service: "$JS.ACK.>"}, '
+                    '{service: "$JS.API.>", response_type: stream}]')
+        imported = ('jetstream: enabled, imports: [{service: {account: A, subject: "$JS.ACK.>"}}, '
+                    '{service: {account: A, subject: "$JS.API.>"}, to: "JS.A.>"}]')
+        both = accounts(A=exported, B=imported)
+        nodes = self.house(self.hub(top=accounts(A="")).start(),
+                           lambda name: self.jetstream(name, "home") + both, ["A"], 3)
+        owner = nodes[0].connect("A")
+        self.create(owner, replicas=1)
+        self.create(nodes[0].connect("B"), replicas=1)
+        self.ask(owner, "CONSUMER.CREATE.S.C", json.dumps(
+            {"stream_name": "S", "config": {"durable_name": "C", "ack_policy": "explicit"}}))
+        for worker in self.clients(nodes, "B"):
+            self.publish(owner, "s.job", "job")
+            job = sp.wait_until(
+                lambda worker=worker: self.request(worker, "JS.A.CONSUMER.MSG.NEXT.S.C"), "a job")
+            self.assertIsNotNone(self.request(worker, job.reply, "+ACK", wait_s=sp.DEADLINE_S))
+
     def test_a_request_for_the_own_domain_stays_at_home(self):
         hub = self.hub(top=accounts(A="")).start()
         houses = [self.house(hub, self.jetstream(name, "home") + accounts(A="jetstream: enabled"),

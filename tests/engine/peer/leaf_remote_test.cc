@@ -109,6 +109,20 @@ TEST(LeafRemote, replaces_a_connection_that_went_silent) {
   EXPECT_EQ(hub.resolve({1}), "hub.example");
 }
 
+// The hub's PINGs and PONGs wait behind the backlog, and it must not take the leaf for silent.
+TEST(LeafRemote, sends_pings_while_it_reads_a_backlog) {
+  HubSide hub(leaf());
+  const int connection = join(hub);
+  int pings = 0;
+  for (int tenth = 0; tenth < 200; ++tenth) {
+    hub.shard.advance(milliseconds(100));
+    pings += hub.shard.take(connection).find("PING\r\n") == std::string::npos ? 0 : 1;
+    hub.shard.send(connection, "LMSG backlog 1\r\nx\r\n");
+  }
+  EXPECT_GE(pings, 9);
+  EXPECT_TRUE(hub.is_quiet());
+}
+
 TEST(LeafRemote, resolves_dials_and_says_the_recorded_connect) {
   HubSide hub(leaf());
   EXPECT_EQ(hub.resolve({1}), "hub.example");
