@@ -7,7 +7,6 @@
 #include "engine/base/digest.h"
 #include "engine/base/ensure.h"
 #include "engine/base/visit.h"
-#include "engine/base/work_reserve.h"
 #include "engine/connections/account_updates.h"
 #include "engine/connections/connection_limits.h"
 #include "engine/delivery/route_backlog.h"
@@ -17,6 +16,7 @@
 #include "engine/observer/observer.h"
 #include "engine/system/server_json.h"
 #include "engine/tracer.h"
+#include "engine/work_reserve.h"
 
 namespace rubus {
 
