@@ -132,9 +132,13 @@ std::string advice_on(LogId log, const StreamTable::Lost& lost) {
   if (lost.has_diverged) {
     return problem + std::string(divergence_advice);
   }
-  const bool may_go = !lost.name.empty() && !is_shared(log);
-  return problem + "restore the missing data or account and restart the server" +
-         (may_go ? ", run 'rubus repair DIR' on the stopped server, or delete the stream" : "");
+  const std::string advice = problem + "restore the missing data or account and restart the server";
+  if (is_shared(log)) {
+    return advice;
+  }
+  return advice + (lost.name.empty()
+                       ? ", or run 'rubus repair DIR' on the stopped server"
+                       : ", run 'rubus repair DIR' on the stopped server, or delete the stream");
 }
 
 // On a slow link it can lose its leader several times on the way.

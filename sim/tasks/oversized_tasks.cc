@@ -87,6 +87,11 @@ void lower_the_limit(TaskWorld& world) {
   const std::string list = world.api("STREAM.LIST");
   require(mentions(list, R"("missing":["A"])") && world.now() < asked + seconds(1),
           "a list waits for an oversized stream, or does not name it: " + list);
+  require(mentions(world.api("STREAM.NAMES"), R"("A")"), "an oversized stream has no name");
+  const Frame other =
+      world.request("$JS.API.STREAM.CREATE.O", R"({"name":"O","subjects":["A.x"]})");
+  require(mentions(other.raw, "subjects overlap"),
+          "a stream takes the subjects of an oversized one: " + other.raw);
   require_refusal(world, "STREAM.PURGE.A", R"({"keep":1})");
   require_refusal(world, "STREAM.PURGE.A", R"({"filter":"A.x"})");
   require_refusal(world, "CONSUMER.INFO.A.C", {});

@@ -157,10 +157,10 @@ class Place(StoreCase):
         code, text, _ = self.run_binary("inspect", self.place)
         self.assertEqual(code, 0, text)
 
-    def overwrite_text(self, with_bytes):
+    def overwrite_text(self, with_bytes, text=b"text 7"):
         segment = os.path.join(self.data, "shard.0", "segment.1")
         with open(segment, "r+b") as file:
-            file.seek(file.read().index(b"text 7"))
+            file.seek(file.read().index(text))
             file.write(with_bytes)
         return segment
 
@@ -185,8 +185,14 @@ class Place(StoreCase):
                 again = self.ask(server, "$JS.API.STREAM.CREATE.S", '{"name":"S"}')
                 self.assertIn("could not be recovered", again["error"]["description"])
                 self.assertEqual(self.ask(server, "$JS.API.STREAM.LIST")["missing"], ["S"])
-                self.assertEqual(
-                    self.ask(server, "$JS.API.STREAM.INFO.S")["error"]["err_code"], 10194)
+                self.assertNotIn(
+                    "missing", self.ask(server, "$JS.API.STREAM.LIST", '{"offset":1}'))
+                self.assertEqual(self.ask(server, "$JS.API.STREAM.NAMES")["streams"], ["S"])
+                for request, body, code in (("INFO.S", "", 10194),
+                                            ("UPDATE.S", '{"name":"S"}', 10194),
+                                            ("CREATE.O", '{"name":"O","subjects":["s"]}', 10065)):
+                    answer = self.ask(server, f"$JS.API.STREAM.{request}", body)
+                    self.assertEqual(answer["error"]["err_code"], code)
                 self.assertTrue(self.ask(server, "$JS.API.STREAM.DELETE.S")["success"])
                 self.assertEqual(sp.http_get(port, "/healthz")[0], 200)
                 self.assertEqual(
@@ -210,6 +216,16 @@ class Place(StoreCase):
         self.assertTrue(self.ask(server, "$JS.API.STREAM.DELETE.S")["success"])
         self.assertEqual(exit_code(server, "restore", "--missing"), 0)
         self.assertGreater(self.ask(server, "$JS.API.STREAM.INFO.S")["state"]["messages"], 7)
+
+    def test_a_backup_fails_for_a_stream_whose_name_cannot_be_read(self):
+        self.fill()
+        self.overwrite_text(b"XX", b"$G")
+        server = self.serve()
+        name, = self.ask(server, "$JS.API.STREAM.LIST")["missing"]
+        refusal = self.ask(server, f"$JS.API.STREAM.DELETE.{name}")["error"]
+        self.assertIn("rubus repair", refusal["description"])
+        backup = ("backup", os.path.join(self.place, "b"), "-s", f"127.0.0.1:{server.port}")
+        self.assertEqual(self.run_binary(*backup)[0], 1)
 
     def test_one_wrong_bit_is_named_and_put_right(self):
         self.fill()

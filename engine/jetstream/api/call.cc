@@ -4,6 +4,7 @@
 
 #include "engine/base/text_number.h"
 #include "engine/jetstream/api/offline_stream.h"
+#include "engine/jetstream/api/unserved_streams.h"
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/context/advisory.h"
@@ -286,9 +287,7 @@ StreamHost* ApiCall::find_stream() {
     return nullptr;
   }
   // "Not found" would mean that the stream was deleted.
-  if (home == nullptr && table.has_lost(streams, name(0))) {
-    refuse(api_errors::stream_offline.with(
-        "it could not be recovered; see the log, or delete it and restore a backup"));
+  if (home == nullptr && refuses(check_unserved(*this, name(0)))) {
     return nullptr;
   }
   // Whoever leads the catalogue knows which streams there are.

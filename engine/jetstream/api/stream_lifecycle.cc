@@ -8,6 +8,7 @@
 #include "engine/jetstream/api/offline_stream.h"
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/stream_assignment.h"
+#include "engine/jetstream/api/unserved_streams.h"
 #include "engine/jetstream/host/state/consumer_limits.h"
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/meta/config_memory.h"
@@ -275,7 +276,8 @@ void update_stream(ApiCall& call) {
   const StreamConfig& config = wanted->config;
   if (call.refuses(check_growth(call, before, *wanted)) ||
       call.refuses(
-          check_subject_overlap(call.context, metadata->latest(), wanted->account, config))) {
+          check_subject_overlap(call.context, metadata->latest(), wanted->account, config)) ||
+      call.refuses(check_unserved_subjects(call, config))) {
     return;
   }
   const bool is_moved =
@@ -315,11 +317,16 @@ void name_streams(ApiCall& call) {
     return;
   }
   const std::vector<GroupId>& groups = *selected;
+  const std::vector<std::string> unserved =
+      request.subject.empty() ? unserved_streams(call) : std::vector<std::string>();
+  const auto name_at = [&](std::uint64_t at) -> std::string_view {
+    if (at >= groups.size()) {
+      return unserved[at - groups.size()];
+    }
+    return metadata->certain().find(groups[at])->config.name;
+  };
   call.answer(nullptr, [&](JsonWriter& json) {
-    write_stream_names(json, groups.size(), request.offset,
-                       [&](std::uint64_t at) -> std::string_view {
-                         return metadata->certain().find(groups[at])->config.name;
-                       });
+    write_stream_names(json, groups.size() + unserved.size(), request.offset, name_at);
   });
 }
 
@@ -408,6 +415,7 @@ std::optional<StreamWanted> assign_new_stream(ApiCall& call, StreamConfig config
                                        wanted.config)) ||
       call.refuses(check_reservation(call, wanted)) ||
       call.refuses(check_subject_overlap(call.context, catalogue, wanted.account, wanted.config)) ||
+      call.refuses(check_unserved_subjects(call, wanted.config)) ||
       call.refuses(place_requested_replicas(call.context, wanted))) {
     return std::nullopt;
   }
@@ -418,6 +426,10 @@ std::optional<StreamWanted> find_assignment(ApiCall& call, std::string_view acco
                                             std::string_view name, bool includes_restoring) {
   const MetaGroup& metadata = *call.context.metadata;
   const GroupId group = metadata.latest().find(account, name);
+  if (group == GroupId() && account == call.streams.account.name() &&
+      call.refuses(check_unserved(call, name))) {
+    return std::nullopt;
+  }
   if (group == GroupId() ||
       (metadata.latest().find(group)->config.is_restoring && !includes_restoring)) {
     call.refuse(metadata.expects_streams() ? api_errors::cluster_not_available

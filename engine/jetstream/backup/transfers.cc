@@ -6,6 +6,7 @@
 
 #include "engine/jetstream/api/asset_info.h"
 #include "engine/jetstream/api/stream_lifecycle.h"
+#include "engine/jetstream/api/unserved_streams.h"
 #include "engine/jetstream/backup/backup_errors.h"
 #include "engine/jetstream/backup/backup_session.h"
 #include "engine/jetstream/backup/restore_capacity.h"
@@ -79,9 +80,7 @@ std::optional<ApiError> complete_restored(const ApiCall& call, RestoreRequest& r
 void answer_replacement_check(ApiCall& call, const RestoreRequest& request,
                               const CatalogueStream* existing) {
   if (existing == nullptr) {
-    call.refuse(call.table.has_lost(call.streams, request.config.name)
-                    ? api_errors::stream_offline.with("it cannot be served")
-                    : api_errors::stream_not_found);
+    call.refuse(check_unserved(call, request.config.name).value_or(api_errors::stream_not_found));
   } else if (assign_new_stream(call, request.config).has_value()) {
     call.refuse(check_replacement_capacity(call.context, call.streams, *existing, request)
                     .value_or(api_errors::restore_name_in_use));

@@ -232,9 +232,11 @@ void StreamTable::lose(LogId log, std::string_view why, std::string_view root, b
   if (const StreamHost* const home = find(log); home != nullptr) {
     lost.account = home->account().name();
     lost.name = home->stream().config().name;
+    lost.subjects = home->stream().config().subjects;
   } else if (const auto identity = read_stream_identity(root); identity.has_value()) {
     lost.account = identity->account;
     lost.name = identity->config.name;
+    lost.subjects = identity->config.subjects;
   }
   lost.has_diverged = has_diverged;
   const std::string_view advice = has_diverged ? divergence_advice
@@ -255,8 +257,9 @@ void StreamTable::set_oversized(LogId log) {
   stream.first = host.stream().messages().first();
   stream.last = host.stream().last_sequence();
   stream.messages = host.discard_index();
-  const Lost lost{"its subjects need more memory than the budget has left", host.account().name(),
-                  host.stream().config().name, true};
+  Lost lost{"its subjects need more memory than the budget has left", host.account().name(),
+            host.stream().config().name, true};
+  lost.subjects = host.stream().config().subjects;
   lost_.insert_or_assign(log, lost);
   follow_oversized(log, nullptr);
   if (oversized_.contains(log)) {

@@ -50,6 +50,8 @@ class StreamTable {
     bool holds_name = false;      // see reserve_lost_names()
     bool lacked_account = false;  // a reload that adds the account does not recover it
     bool has_diverged = false;    // see ADR 179
+    // The last that are known.
+    std::vector<std::string> subjects = {};
 
     bool is_intact() const { return is_oversized || lacked_account || has_diverged; }
   };

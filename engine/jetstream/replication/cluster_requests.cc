@@ -8,6 +8,7 @@
 #include "engine/jetstream/api/page.h"
 #include "engine/jetstream/api/requests.h"
 #include "engine/jetstream/api/stream_lifecycle.h"
+#include "engine/jetstream/api/unserved_streams.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/meta/placement.h"
@@ -35,21 +36,20 @@ std::optional<RollPage> select_page(ApiCall& call, StreamListRequest& request) {
   return page;
 }
 
-// A single server's metadata lacks the streams that it cannot serve. The last page names them as
-// missing, or a backup would count as complete without them. Their subjects are unknown.
+// The last page names the unserved streams as missing, or a backup would count as complete without
+// them. The total omits them, because clients ask for pages until they have that many streams.
 void list_locally(ApiCall& call) {
   StreamListRequest request;
   std::optional<RollPage> page = select_page(call, request);
   if (!page.has_value()) {
     return;
   }
-  if (request.subject.empty() &&
-      std::cmp_greater_equal(request.offset, page->total - page->entries.size())) {
-    for (const auto& [log, lost] : call.table.lost()) {
-      if (lost.holds_name && lost.account == call.streams.account.name() &&
-          call.streams.find(lost.name) == nullptr) {
-        page->entries.push_back({{}, lost.name, {}});
-      }
+  const auto first = static_cast<std::uint64_t>(std::max<std::int64_t>(0, request.offset));
+  const bool is_last_page =
+      first + page->entries.size() == page->total && (first == 0 || !page->entries.empty());
+  if (is_last_page && request.subject.empty()) {
+    for (std::string& name : unserved_streams(call)) {
+      page->entries.push_back({{}, std::move(name), {}});
     }
   }
   answer_list(call, *page);
