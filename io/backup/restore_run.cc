@@ -77,7 +77,7 @@ class RestoreRun {
  private:
   void restore_all() {
     for_each_saved(streams_, [this](const SavedStream& stream) {
-      if (is_left_alone(stream.name) && listed(stream.name).is_offline) {
+      if (is_left_alone(stream.name) && is_offline(stream.name)) {
         throw BackupError(
             "it exists but is offline; bring it back, or delete it and restore again");
       }
@@ -116,6 +116,16 @@ class RestoreRun {
     return exists(name) && !unused_.contains(name);
   }
 
+  // A stream without a quorum is listed, but does not answer. One that was missing from the first
+  // list may have returned since.
+  bool is_offline(const std::string& name) {
+    return unanswered_.contains(name) ||
+           (listed(name).is_offline &&
+            std::ranges::any_of(list_account_streams(client_), [&name](const ListedStream& each) {
+              return each.name == name && each.is_offline;
+            }));
+  }
+
   bool has_never_held_a_message(const SavedStream& saved) {
     StreamAnswer info;
     client_.retry(
@@ -142,6 +152,7 @@ class RestoreRun {
           unused_.insert(stream.name);
         }
       } catch (const BackupError& error) {
+        unanswered_.insert(stream.name);
         remark("restore", visible_text(stream.name + ": " + error.what()));
       }
     }
@@ -338,6 +349,7 @@ class RestoreRun {
   std::map<std::string, Archived> archived_;  // the streams that will be restored
   std::map<std::string, ReplacedStream> replaced_;
   std::set<std::string> unused_;  // they exist, but never held a message
+  std::set<std::string> unanswered_;
   OriginHolds origin_holds_{client_};
   bool is_reachable_ = true;
 };

@@ -1,5 +1,6 @@
 """Replacing a stream harms neither it, if that fails, nor the streams that it is linked with."""
 
+import concurrent.futures
 import json
 import random
 
@@ -176,6 +177,28 @@ class Replacements(GenerationsCase):
         answer = self.ask(self.client, "STREAM.RESTORE.S", json.dumps(request))
         self.assertEqual(answer["error"]["description"], "stream not found")
         self.add_stream(self.client, "S")
+
+    def test_missing_fails_for_a_stream_without_a_quorum_and_waits_for_its_return(self):
+        for replicas in (1, 2):
+            nodes = self.servers(rubus(), 3)
+            self.folder = self.folder.with_name(f"R{replicas}")
+            client = nodes[0].connect()
+            self.add_stream(client, "S", replicas)
+            self.put(client, "S.a")
+            self.run_tool("backup", nodes[0])
+            leader = self.must(client, "STREAM.INFO.S")["cluster"]["leader"]
+            away, other, _ = sorted(nodes, key=lambda node: node.name != leader)
+            away.kill()
+            self.assertIn("S: it exists but is offline",
+                          self.run_tool("restore", other, "--missing", "--wait=1s", status=1))
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                asker = other.connect()
+                asker.sub("$JS.API.STREAM.INFO.S")
+                asker.sync()
+                restore = pool.submit(self.run_tool, "restore", other, "--missing")
+                asker.message()
+                away.start()
+                self.assertIn("S: exists, not restored", restore.result())
 
     def test_a_source_continues_after_a_backup_without_positions(self):
         for binary, options in ((PEER, {}), (rubus(), {"store": "backup_format: tar"})):
