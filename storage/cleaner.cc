@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::uint64_t work_per_record = 5;
 constexpr std::uint64_t work_per_copy = 50;
+constexpr std::uint64_t segments_per_work = 8;
 
 }  // namespace
 
@@ -52,6 +53,8 @@ bool Cleaner::may_append() {
 bool Cleaner::choose() {
   segment_ = policy_.choose(journal_.durable_end().segment, pressure_);
   if (segment_ != 0) {
+    // Without a read in between, one step can choose many times.
+    work_.charge(ledger_.segments().all().size() / segments_per_work);
     scan_.set_identity(journal_.identity());
     scan_.go_to({segment_, 0});
     const SegmentUse& use = ledger_.segments().at(segment_);

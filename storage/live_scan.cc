@@ -32,14 +32,25 @@ void LiveScan::begin(std::uint32_t segment, std::uint64_t identity) {
   ensure(!is_reading() && !is_planning() && unread_.empty(), "one segment is scanned at a time");
   segment_ = segment;
   identity_ = identity;
+  file_bytes_ = static_cast<std::uint32_t>(ledger_.segments().at(segment).file_bytes);
+  Contents copied;
+  copied.messages = scattered_.messages_in(segment, identity);
+  plan_ = {std::move(copied), segment_uses().value_or(0)};
+  is_plan_from_copies_ = true;
+  needs_contents_ = false;
+}
+
+void LiveScan::request_contents() {
   needs_contents_ = true;
-  const auto end = static_cast<std::uint32_t>(ledger_.segments().at(segment).file_bytes);
-  unread_.push_back({end - std::min(end, contents_guess_bytes), end});
+  unread_.push_back({file_bytes_ - std::min(file_bytes_, contents_guess_bytes), file_bytes_});
 }
 
 LiveScan::Piece LiveScan::next(WorkBudget& work) {
   if (plan_.has_value() && find_ranges(*plan_, work)) {
-    adopt(*plan_);
+    if (!adopt(*plan_) && is_plan_from_copies_) {
+      request_contents();
+    }
+    is_plan_from_copies_ = false;
     plan_.reset();
   }
   if (piece_.bytes.empty() && !is_reading() && !unread_.empty()) {
@@ -142,13 +153,13 @@ bool LiveScan::find_ranges(Plan& plan, WorkBudget& work) {
 // The ranges have to account for every use of the segment: the copy of a message declares the
 // earlier ones of its run unwanted, so no run may be read in part. A count that has changed between
 // the slices proves nothing.
-void LiveScan::adopt(Plan& plan) {
+bool LiveScan::adopt(Plan& plan) {
   if (segment_uses() != plan.segment_uses || plan.uses != plan.segment_uses) {
-    return;
+    return false;
   }
   std::vector<Range>& ranges = plan.ranges;
   std::ranges::sort(ranges, {}, [](Range range) { return std::pair(range.begin, range.end); });
-  const std::uint32_t gap_max = asked_.end / joined_gap_divisor;
+  const std::uint32_t gap_max = file_bytes_ / joined_gap_divisor;
   for (const Range range : ranges) {
     Range* const last = unread_.empty() ? nullptr : &unread_.back();
     if (last != nullptr &&
@@ -160,6 +171,7 @@ void LiveScan::adopt(Plan& plan) {
       unread_.push_back(range);
     }
   }
+  return true;
 }
 
 // Of a record that brings no message.

@@ -1,6 +1,7 @@
 // LiveScan: reads only the live records of a segment that has few, for the Cleaner. See ADR 141.
 //
-// The segment's contents say which records it has, and the ledger which of them are live. The scan
+// The segment's contents say which records it has, and the ledger which of them are live. The
+// contents are not read if the copies in ScatteredMessages account for all that is live. The scan
 // returns ranges in which every record passed its checks, and each live run is wholly in one range.
 // It ends at the first doubt: the caller then reads the frames, which can also repair flipped bits.
 #pragma once
@@ -59,10 +60,12 @@ class LiveScan {
     return scattered_.find({segment_, range.begin}, range.end - range.begin);
   }
   void read(Range range);
+  void request_contents();
   void on_contents(std::string_view bytes);
   // Returns false if the work ran out first.
   bool find_ranges(Plan& plan, WorkBudget& work);
-  void adopt(Plan& plan);
+  // Returns false if the plan does not account for all uses of the segment.
+  bool adopt(Plan& plan);
   bool is_live(const Record& record, Place place);
 
   Ledger& ledger_;
@@ -71,6 +74,8 @@ class LiveScan {
   BlockPool& pool_;
   std::uint32_t segment_ = 0;
   std::uint64_t identity_ = 0;
+  std::uint32_t file_bytes_ = 0;
+  bool is_plan_from_copies_ = false;
   bool needs_contents_ = false;
   Range asked_;
   DiskTicket ticket_;  // 0: nothing is being read

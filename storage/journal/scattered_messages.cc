@@ -79,4 +79,25 @@ std::string_view ScatteredMessages::find(Place place, std::uint32_t size) const 
   return std::string_view(copies.bytes).substr(range->at + place.offset - range->begin, size);
 }
 
+std::vector<Contents::Messages> ScatteredMessages::messages_in(std::uint32_t segment,
+                                                               std::uint64_t identity) const {
+  std::vector<Contents::Messages> messages;
+  const auto found = segments_.find(segment);
+  if (found == segments_.end()) {
+    return messages;
+  }
+  const std::string_view bytes = found->second.bytes;
+  for (const Range& range : found->second.ranges) {
+    RecordWalk walk(bytes.substr(range.at, range.end - range.begin), {segment, range.begin},
+                    identity);
+    while (walk.next()) {
+      if (const Record& record = walk.record();
+          record.kind == RecordKind::entry && record.sequence != 0) {
+        messages.push_back({record.log, {record.sequence, record.sequence, walk.place()}});
+      }
+    }
+  }
+  return messages;
+}
+
 }  // namespace rubus

@@ -10,6 +10,7 @@
 
 #include "engine/base/sorted.h"
 #include "storage/journal/tape.h"
+#include "storage/ledger/contents.h"
 
 namespace rubus {
 
@@ -20,6 +21,8 @@ class ScatteredMessages {
   void forget(std::uint32_t segment);
   // Empty unless it has all of these bytes of the journal.
   std::string_view find(Place place, std::uint32_t size) const;
+  // The messages among the copies of a segment, each as a run of its own.
+  std::vector<Contents::Messages> messages_in(std::uint32_t segment, std::uint64_t identity) const;
   std::uint64_t memory_bytes() const { return memory_bytes_; }
 
  private:

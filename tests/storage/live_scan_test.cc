@@ -87,9 +87,10 @@ class RecentNeighbour : public PurgedNeighbour {
   RecentNeighbour() : PurgedNeighbour(1U << 16U) {}
 };
 
-TEST_P(RecentNeighbour, costs_few_reads_per_segment) {
+// Only the first segment has more than scattered messages: the first reading precedes the bulk.
+TEST_P(RecentNeighbour, costs_no_read_per_segment) {
   purge();
-  EXPECT_LE(reads_, 2 * bulk_messages * bulk_message_bytes / settings().segment_bytes);
+  EXPECT_LE(reads_, 2);
   EXPECT_FALSE(has_first_segment());
   expect_all_readings();
 }
