@@ -52,7 +52,21 @@ void PeerTable::on_opened(RouteSession& session) {
   sessions_.emplace(session.id(), &session);
   if (Target* const target = target_of(session.dial()); target != nullptr) {
     target->is_connected = true;
+    target->is_in_doubt = is_outdated(*target);
   }
+}
+
+bool PeerTable::must_recognise(DialTicket dial) const {
+  const Target* const target = target_of(dial);
+  return target != nullptr && target->is_in_doubt;
+}
+
+bool PeerTable::recognises(DialTicket dial, const RouteInfo& info) {
+  Target* const target = target_of(dial);
+  ensure(target != nullptr, "an address in doubt has its target");
+  target->is_in_doubt = !known_.contains(info) && !members_.contains(info.server_id) &&
+                        info.server_id != step_.options->identity.server_id;
+  return !target->is_in_doubt;
 }
 
 Admission PeerTable::refuse(RouteSession& session, std::string_view text) {
@@ -212,6 +226,7 @@ void PeerTable::on_closed(RouteSession& session) {
   const bool was_member = member != members_.end() && member->second == &session;
   if (was_member) {
     members_.erase(member);
+    known_.add(session.info());
     for (const auto& [id, spare] : spares_) {
       if (spare->info().server_id == server_id) {
         RouteSession& next = *spare;
@@ -226,7 +241,7 @@ void PeerTable::on_closed(RouteSession& session) {
     Target& target = targets_.find(dialed->second)->second;
     target.pending = {};
     target.is_connected = false;
-    target.has_spoken = session.heard_at() != Instant();
+    target.has_spoken = session.heard_at() != Instant() && !target.is_in_doubt;
     const std::uint32_t number = dialed->second;
     dialing_.erase(dialed);
     // Who closes soon does not want us; the dialed end is first told who it has reached.
@@ -308,6 +323,7 @@ void PeerTable::on_gossip(RouteSession& from, const RouteInfo& info) {
     url.host = info.host;
     url.port = static_cast<std::uint16_t>(info.port);
   }
+  known_.add(info);
   const ClusterOptions& cluster = step_.options->cluster;
   url.username = cluster.username;
   url.password = cluster.password;
@@ -354,22 +370,32 @@ void PeerTable::announce_lame_duck() {
   stop();  // who leaves looks for nobody: a route lost now must not be dialed again
 }
 
+// A host can have one address of each family, and listen on only one of them.
+const PeerTable::Target* PeerTable::only_server_of(std::uint32_t seed) const {
+  const Target* only = nullptr;
+  SortedSet<bool> families;
+  for (const auto& [number, target] : targets_) {
+    if (target.seed != seed || !target.is_current) {
+      continue;
+    }
+    const bool has_answered = !target.server_id.empty();
+    if (!families.insert(target.address.is_v6).second ||
+        (has_answered && only != nullptr && only->server_id != target.server_id)) {
+      return nullptr;
+    }
+    only = has_answered ? &target : only;
+  }
+  return only;
+}
+
 std::vector<std::string> PeerTable::named_servers() const {
   SortedSet<std::string> ids{step_.options->identity.server_id};
   for (const auto& [number, seed] : seeds_) {
     if (seed.is_learned) {
       continue;
     }
-    const Target* only = nullptr;
-    for (const auto& [place, target] : targets_) {
-      if (target.seed == number && target.is_current) {
-        if (only != nullptr) {
-          return {};
-        }
-        only = &target;
-      }
-    }
-    if (only == nullptr || (only->server_id.empty() && !only->is_self)) {
+    const Target* const only = only_server_of(number);
+    if (only == nullptr) {
       return {};
     }
     const auto route = members_.find(only->server_id);

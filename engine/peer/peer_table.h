@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "engine/base/sorted.h"
+#include "engine/peer/discovery/known_servers.h"
 #include "engine/peer/peer_records.h"
 #include "engine/peer/redial.h"
 #include "engine/peer/route_info.h"
@@ -49,6 +50,10 @@ class PeerTable {
 
   // Of route sessions.
   void on_opened(RouteSession& session);
+  // True if the dialed address may have passed to another cluster. The session then sends nothing
+  // until recognises() has accepted the peer's INFO.
+  bool must_recognise(DialTicket dial) const;
+  bool recognises(DialTicket dial, const RouteInfo& info);
   Admission admit(RouteSession& session);
   void on_spare_timeout(RouteSession& session);
   // The other end wants this one, unless there is another one still.
@@ -89,8 +94,9 @@ class PeerTable {
     RemoteUrl url;
     bool is_learned = false;
     bool is_resolving = false;
-    Instant resolved_at;  // of the last answer
-    Instant last_alive;   // of a learned one: when it was learned or last connected
+    bool is_unresolved = false;  // the last lookup failed, so its targets are older ones
+    Instant resolved_at;         // of the last answer
+    Instant last_alive;          // of a learned one: when it was learned or last connected
     std::uint32_t failures = 0;
     Instant timer = Instant::never();
   };
@@ -102,7 +108,8 @@ class PeerTable {
     bool is_current = true;  // still among the addresses of its seed
     DialTicket pending;      // being dialed, or connected
     bool is_connected = false;
-    bool has_spoken = false;  // in the last connection: it is no balancer without a server behind
+    bool has_spoken = false;   // in the last connection: it is no balancer without a server behind
+    bool is_in_doubt = false;  // in the last connection; see must_recognise()
     Redial redial;
     Instant timer = Instant::never();
   };
@@ -123,6 +130,9 @@ class PeerTable {
   bool is_satisfied(const Target& target) const;
   bool is_lasting(const RouteSession& session) const;
   bool is_given_up(const Seed& seed) const;
+  bool is_outdated(const Target& target) const;
+  // Null: the name does not lead to exactly one server.
+  const Target* only_server_of(std::uint32_t seed) const;
   Target* target_of(DialTicket dial);
   const Target* target_of(DialTicket dial) const;
   void disarm(Target& target, std::uint32_t number);
@@ -151,6 +161,7 @@ class PeerTable {
   SortedMap<std::string, RouteSession*> members_;
   SortedMap<ConnectionId, RouteSession*> spares_;
   SortedSet<std::string> known_names_;  // of servers that were members; bounded
+  KnownServers known_;
   SortedMap<ConnectionId, RouteSession*> sessions_;
 };
 
@@ -167,6 +178,7 @@ void PeerTable::visit(V& v) const {
     v("port", seed.url.port);
     v("is_resolving", seed.is_resolving);
     v("is_learned", seed.is_learned);
+    v("is_unresolved", seed.is_unresolved);
     v("seed_failures", seed.failures);
     v("resolved_at", seed.resolved_at);
     v("last_alive", seed.last_alive);
@@ -178,6 +190,7 @@ void PeerTable::visit(V& v) const {
     v("pending", target.pending.value);
     v("is_connected", target.is_connected);
     v("has_spoken", target.has_spoken);
+    v("is_in_doubt", target.is_in_doubt);
     target.redial.visit(v);
     v("is_self", target.is_self);
     v("is_current", target.is_current);

@@ -236,6 +236,7 @@ void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
   Seed& seed = place->second;
   seed.is_resolving = false;
   seed.resolved_at = step_.now;
+  seed.is_unresolved = found.addresses.empty();
   if (found.addresses.empty()) {
     on_unresolved(number, seed, found.trouble);
     return;
@@ -330,6 +331,14 @@ bool PeerTable::is_given_up(const Seed& seed) const {
   }
   const std::uint32_t retries = step_.options->cluster.connect_retries;
   return step_.now - seed.last_alive > learned_time || (retries > 0 && seed.failures > retries);
+}
+
+// Neither a name nor a peer has confirmed the address lately.
+bool PeerTable::is_outdated(const Target& target) const {
+  const auto seed = seeds_.find(target.seed);
+  ensure(seed != seeds_.end(), "a target has a seed");
+  return seed->second.is_unresolved ||
+         (seed->second.is_learned && step_.now - seed->second.last_alive > resolve_again);
 }
 
 // Dials now what was never dialed, later what failed or was lost.

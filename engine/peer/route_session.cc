@@ -54,7 +54,7 @@ void RouteSession::begin() {
   link_.wire.arm(TimerKind::authentication, context_.step.options->cluster.authentication_timeout);
   if (is_dialed()) {
     phase_ = Phase::awaiting_info;
-    if (!MemberTable::owns(dial_)) {
+    if (!MemberTable::owns(dial_) && !table_.must_recognise(dial_)) {
       link_.send(build_route_connect(own_connect()));
       send_info();
     }

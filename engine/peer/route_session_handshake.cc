@@ -179,6 +179,16 @@ void RouteSession::on_info(std::string_view json) {
 }
 
 void RouteSession::on_first_info(RouteInfo info) {
+  if (table_.must_recognise(dial_)) {
+    if (!table_.recognises(dial_, info)) {
+      close("the unknown server " + in_quotes(info.server_name) +
+                " answers at a former address of a peer",
+            false);
+      return;
+    }
+    link_.send(build_route_connect(own_connect()));
+    send_info();
+  }
   info_ = std::move(info);
   link_.remote_id = info_.server_id;
   link_.remote_name = info_.server_name;

@@ -5,7 +5,7 @@ import os
 import signal
 
 from bus_client import ConnectionEnded, deliveries, wait_interest
-from cluster_case import main, sp
+from cluster_case import main, need_root, sp
 from streams_test import StreamCase
 
 SYSTEM_ONLY = "accounts { $SYS { users: [{user: sys, password: sys}] } }\n"
@@ -255,6 +255,17 @@ class Bootstrap(ServerCase):
                            top="" if node is nodes[0] else self.store(node)).start()
         client = nodes[1].connect()
         self.ask(client, "STREAM.CREATE.S", '{"name":"S","num_replicas":3}',
+                 until=lambda answer: "error" not in answer)
+
+    def test_a_name_may_also_have_an_ipv6_address(self):
+        need_root("a hosts file of its own for each server")
+        hosts = self.workspace.file("hosts", "127.0.0.1 both.test\n::1 both.test\n")
+        wrap = ["unshare", "-m", "sh", "-c", f'mount --bind {hosts} /etc/hosts && exec "$@"', "sh"]
+        nodes = [self.node(wrap=wrap) for _ in range(3)]
+        routes = [node.url.replace("127.0.0.1", "both.test") for node in nodes]
+        for node in nodes:
+            node.configure(routes=routes, top=self.store(node)).start()
+        self.ask(nodes[0].connect(), "STREAM.CREATE.S", '{"name":"S","num_replicas":3}',
                  until=lambda answer: "error" not in answer)
 
     def test_every_server_names_the_setting_if_the_routes_are_ambiguous(self):

@@ -14,5 +14,6 @@ rubus_engine_test(leaf_test unit
   leaf_account_test.cc leaf_remote_test.cc leaf_session_test.cc)
 target_link_libraries(leaf_test PRIVATE rubus_peer_test_support)
 rubus_engine_test(route_session_test unit
-  many_subscriptions_test.cc neighbours_test.cc route_duplicate_test.cc route_session_test.cc)
+  many_subscriptions_test.cc neighbours_test.cc route_address_test.cc route_duplicate_test.cc
+  route_session_test.cc)
 rubus_engine_test(member_links_test unit member_links_test.cc member_stage.cc)
