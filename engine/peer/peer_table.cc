@@ -52,7 +52,6 @@ void PeerTable::on_opened(RouteSession& session) {
   sessions_.emplace(session.id(), &session);
   if (Target* const target = target_of(session.dial()); target != nullptr) {
     target->is_connected = true;
-    target->is_in_doubt = is_outdated(*target);
   }
 }
 
@@ -66,6 +65,9 @@ bool PeerTable::recognises(DialTicket dial, const RouteInfo& info) {
   ensure(target != nullptr, "an address in doubt has its target");
   target->is_in_doubt = !known_.contains(info) && !members_.contains(info.server_id) &&
                         info.server_id != step_.options->identity.server_id;
+  if (target->is_in_doubt) {
+    resolve(target->seed);  // the name may confirm the address
+  }
   return !target->is_in_doubt;
 }
 
@@ -339,6 +341,7 @@ void PeerTable::on_gossip(RouteSession& from, const RouteInfo& info) {
           numbers.push_back(target_number);
         }
       }
+      confirm(number);
       for (const std::uint32_t target : numbers) {
         consider(target);
       }

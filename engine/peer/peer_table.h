@@ -94,9 +94,9 @@ class PeerTable {
     RemoteUrl url;
     bool is_learned = false;
     bool is_resolving = false;
-    bool is_unresolved = false;  // the last lookup failed, so its targets are older ones
-    Instant resolved_at;         // of the last answer
-    Instant last_alive;          // of a learned one: when it was learned or last connected
+    Instant resolved_at;   // of the last answer
+    Instant confirmed_at;  // when a lookup or a peer last gave its addresses
+    Instant last_alive;    // of a learned one: when it was learned or last connected
     std::uint32_t failures = 0;
     Instant timer = Instant::never();
   };
@@ -109,7 +109,7 @@ class PeerTable {
     DialTicket pending;      // being dialed, or connected
     bool is_connected = false;
     bool has_spoken = false;   // in the last connection: it is no balancer without a server behind
-    bool is_in_doubt = false;  // in the last connection; see must_recognise()
+    bool is_in_doubt = false;  // at the last dial; see must_recognise()
     Redial redial;
     Instant timer = Instant::never();
   };
@@ -130,7 +130,7 @@ class PeerTable {
   bool is_satisfied(const Target& target) const;
   bool is_lasting(const RouteSession& session) const;
   bool is_given_up(const Seed& seed) const;
-  bool is_outdated(const Target& target) const;
+  void confirm(std::uint32_t seed);
   // Null: the name does not lead to exactly one server.
   const Target* only_server_of(std::uint32_t seed) const;
   Target* target_of(DialTicket dial);
@@ -178,7 +178,7 @@ void PeerTable::visit(V& v) const {
     v("port", seed.url.port);
     v("is_resolving", seed.is_resolving);
     v("is_learned", seed.is_learned);
-    v("is_unresolved", seed.is_unresolved);
+    v("confirmed_at", seed.confirmed_at);
     v("seed_failures", seed.failures);
     v("resolved_at", seed.resolved_at);
     v("last_alive", seed.last_alive);

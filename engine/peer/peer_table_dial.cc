@@ -119,7 +119,7 @@ std::uint32_t PeerTable::add_seed(const RemoteUrl& url, bool is_learned) {
   Seed seed;
   seed.url = url;
   seed.is_learned = is_learned;
-  seed.last_alive = step_.now;
+  seed.last_alive = seed.confirmed_at = step_.now;
   seeds_.emplace(number, seed);
   return number;
 }
@@ -236,12 +236,12 @@ void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
   Seed& seed = place->second;
   seed.is_resolving = false;
   seed.resolved_at = step_.now;
-  seed.is_unresolved = found.addresses.empty();
   if (found.addresses.empty()) {
     on_unresolved(number, seed, found.trouble);
     return;
   }
   seed.failures = 0;
+  const bool is_literal = is_address_text(seed.url.host);
   if (found.addresses.size() > 1) {
     step_.reached.mark(Reached::resolve_many);
   }
@@ -281,6 +281,9 @@ void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
   }
   for (const std::uint32_t old : gone) {
     drop_target(old);
+  }
+  if (seeds_.contains(number) && !is_literal) {
+    confirm(number);
   }
   for (const std::uint32_t made : fresh) {
     consider(made);
@@ -333,12 +336,17 @@ bool PeerTable::is_given_up(const Seed& seed) const {
   return step_.now - seed.last_alive > learned_time || (retries > 0 && seed.failures > retries);
 }
 
-// Neither a name nor a peer has confirmed the address lately.
-bool PeerTable::is_outdated(const Target& target) const {
-  const auto seed = seeds_.find(target.seed);
-  ensure(seed != seeds_.end(), "a target has a seed");
-  return seed->second.is_unresolved ||
-         (seed->second.is_learned && step_.now - seed->second.last_alive > resolve_again);
+// A server that was refused as unknown need not wait for the backoff.
+void PeerTable::confirm(std::uint32_t seed) {
+  seeds_.find(seed)->second.confirmed_at = step_.now;
+  for (auto& [number, target] : targets_) {
+    if (target.seed == seed && target.is_in_doubt && target.pending.value == 0) {
+      target.is_in_doubt = false;
+      target.redial.refusals = 0;
+      disarm(target, number);
+      dial_later(number);
+    }
+  }
 }
 
 // Dials now what was never dialed, later what failed or was lost.
@@ -381,6 +389,9 @@ void PeerTable::dial(std::uint32_t number) {
     return;
   }
   disarm(target, number);
+  const Seed& source = seed->second;
+  target.is_in_doubt = (source.is_learned || !is_address_text(source.url.host)) &&
+                       step_.now - source.confirmed_at > resolve_again;
   target.pending = DialTicket{++dials_made_};
   dialing_.emplace(target.pending, number);
   step_.output->dials.push_back(wish_for(target, target.pending, target.redial.begin(step_.now)));
@@ -413,6 +424,7 @@ void PeerTable::on_dial_failed(DialTicket ticket, std::string_view trouble) {
   dialing_.erase(dialed);
   Target& target = targets_.find(number)->second;
   target.pending = {};
+  target.is_in_doubt = false;
   if (target.redial.failures++ % failures_per_line == 0) {
     step_.log(LogLevel::error, "Error trying to connect to route (attempt " +
                                    number_text(std::uint64_t{target.redial.failures}) +

@@ -26,8 +26,7 @@ class FormerAddress : public testing::TestWithParam<bool> {
     return options;
   }
 
-  // Server "c" joins and stops. Its name then fails to resolve, and its address refuses dials.
-  void lose_peer(std::string_view identity) {
+  int meet_peer(std::string_view identity) {
     if (!GetParam()) {
       harness.send(join(harness, "NB", "b"),
                    info_line("NC", "c", R"(,"ip":"nats-route://10.0.0.3:6400/")"));
@@ -36,7 +35,12 @@ class FormerAddress : public testing::TestWithParam<bool> {
     harness.resolves().clear();
     harness.dials().clear();
     harness.send(route, info_line("NC", "c", identity));
-    harness.hang_up(route);
+    return route;
+  }
+
+  // Server "c" joins and stops. Its name then fails to resolve, and its address refuses dials.
+  void lose_peer(std::string_view identity) {
+    harness.hang_up(meet_peer(identity));
     const auto refused = std::make_shared<const DialTrouble>(DialTrouble{"connection refused"});
     for (int second = 0; second < 4; ++second) {
       harness.step({DialFailed{next_dial(), refused}});
@@ -90,13 +94,22 @@ TEST_P(FormerAddress, leads_to_the_same_name_without_a_store) {
 TEST_P(FormerAddress, leads_to_any_server_once_it_is_confirmed) {
   lose_peer(first_store);
   if (GetParam()) {
-    harness.advance(seconds(2));
+    EXPECT_FALSE(admits(info_line("ND", "c", second_store)));
     answer_lookups(true);
   } else {
     harness.send(join(harness, "NE", "e"),
                  info_line("ND", "c", R"(,"ip":"nats-route://10.0.0.3:6400/")"));
   }
   EXPECT_TRUE(admits(info_line("ND", "c", second_store)));
+}
+
+TEST_P(FormerAddress, is_in_doubt_right_after_a_lasting_route_until_it_is_confirmed) {
+  const int route = meet_peer(first_store);
+  harness.advance(seconds(3));
+  harness.hang_up(route);
+  EXPECT_FALSE(admits(info_line("ND", "c", second_store)));
+  answer_lookups(true);  // of a name, or of the text of a discovered address
+  EXPECT_EQ(admits(info_line("ND", "c", second_store)), GetParam());
 }
 
 INSTANTIATE_TEST_SUITE_P(NameOrGossip, FormerAddress, testing::Bool());
