@@ -277,7 +277,7 @@ void update_stream(ApiCall& call) {
   if (call.refuses(check_growth(call, before, *wanted)) ||
       call.refuses(
           check_subject_overlap(call.context, metadata->latest(), wanted->account, config)) ||
-      call.refuses(check_unserved_subjects(call, config))) {
+      (config.subjects != before.subjects && call.refuses(check_unserved_subjects(call, config)))) {
     return;
   }
   const bool is_moved =
