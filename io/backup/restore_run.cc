@@ -142,19 +142,37 @@ class RestoreRun {
   // After a loss of all volumes, rubus apply creates the declared streams again, empty.
   void find_unused_streams() {
     for (const SavedStream& stream : streams_) {
+      if (!choice_.overwrites && exists(stream.name)) {
+        examine_existing(stream);
+      }
+    }
+    // A server can have returned during the wait for a later stream.
+    for (const SavedStream& stream : streams_) {
+      if (unanswered_.contains(stream.name) && answers_now(stream.name)) {
+        examine_existing(stream);
+      }
+    }
+  }
+
+  void examine_existing(const SavedStream& stream) {
+    try {
       // With --missing, an empty archive gives no reason to replace anything.
-      if (choice_.overwrites || !exists(stream.name) ||
-          (choice_.only_missing && stream.last_sequence == 0)) {
-        continue;
+      if (has_never_held_a_message(stream) && (!choice_.only_missing || stream.last_sequence > 0)) {
+        unused_.insert(stream.name);
       }
-      try {
-        if (has_never_held_a_message(stream)) {
-          unused_.insert(stream.name);
-        }
-      } catch (const BackupError& error) {
-        unanswered_.insert(stream.name);
-        remark("restore", visible_text(stream.name + ": " + error.what()));
-      }
+      unanswered_.erase(stream.name);
+    } catch (const BackupError& error) {
+      unanswered_.insert(stream.name);
+      remark("restore", visible_text(stream.name + ": " + error.what()));
+    }
+  }
+
+  bool answers_now(const std::string& name) {
+    try {
+      client_.request("STREAM.INFO." + name, {});
+      return true;
+    } catch (const BackupError&) {
+      return false;
     }
   }
 

@@ -179,12 +179,13 @@ class Replacements(GenerationsCase):
         self.add_stream(self.client, "S")
 
     def test_missing_fails_for_a_stream_without_a_quorum_and_waits_for_its_return(self):
-        for replicas in (1, 2):
+        for replicas, messages in ((1, 1), (2, 1), (2, 0)):
             nodes = self.servers(rubus(), 3)
-            self.folder = self.folder.with_name(f"R{replicas}")
+            self.folder = self.folder.with_name(f"R{replicas}-{messages}")
             client = nodes[0].connect()
             self.add_stream(client, "S", replicas)
-            self.put(client, "S.a")
+            for _ in range(messages):
+                self.put(client, "S.a")
             self.run_tool("backup", nodes[0])
             leader = self.must(client, "STREAM.INFO.S")["cluster"]["leader"]
             away, other, _ = sorted(nodes, key=lambda node: node.name != leader)
