@@ -12,6 +12,7 @@
 #include <random>
 #include <system_error>
 
+#include "engine/accounts/account.h"
 #include "engine/base/text_number.h"
 #include "engine/text/go_text.h"
 #include "io/disk/data_directory.h"
@@ -28,18 +29,22 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* repair_help =
-    "Usage: rubus repair DIR [--dry-run] [--to NEW_DIR]\n\n"
+    "Usage: rubus repair DIR [--dry-run] [--to NEW_DIR] [--account NAME]\n\n"
     "Rebuilds the damaged store of a stopped standalone server and lists what is lost. DIR is its\n"
     "'store_dir'. Messages keep their sequences and consumers keep their positions. The original\n"
     "files move to jetstream/damaged.N, so the volume needs space for a copy of the messages.\n\n"
-    "  --dry-run     List what is lost and change nothing\n"
-    "  --to NEW_DIR  Write the repaired store to this new 'store_dir' and leave DIR unchanged\n\n"
+    "  --dry-run       List what is lost and change nothing\n"
+    "  --to NEW_DIR    Write the repaired store to this new 'store_dir' and leave DIR unchanged\n"
+    "  --account NAME  The account that gets the streams whose own account is unreadable\n\n"
     "Exit code: 0 repaired or intact, 1 not repaired, 2 wrong arguments, 10 in use, 11 no store.\n";
 
 struct RepairRequest {
   std::string directory;
   std::string destination;
+  std::optional<std::string> account;
   bool is_dry_run = false;
+
+  std::string default_account() const { return account.value_or(std::string(global_account_name)); }
 };
 
 std::optional<RepairRequest> parse_repair_request(const std::vector<std::string>& arguments) {
@@ -49,6 +54,9 @@ std::optional<RepairRequest> parse_repair_request(const std::vector<std::string>
       request.is_dry_run = true;
     } else if (*word == "--to" && word + 1 != arguments.end() && !word[1].empty()) {
       request.destination = *++word;
+    } else if (*word == "--account" && word + 1 != arguments.end() && !word[1].empty() &&
+               !word[1].starts_with('-')) {
+      request.account = *++word;
     } else if (word->starts_with('-') || !request.directory.empty()) {
       return std::nullopt;
     } else {
@@ -121,8 +129,17 @@ std::string store_report(const StoreRepair& repair, const std::string& complaint
          "too,\nand new messages reuse their sequences. A stream that is not listed is lost.\n";
 }
 
+// A guess could give one account's messages to another.
+bool needs_account(const StoreRepair& plan) {
+  return std::ranges::any_of(plan.streams, &StreamRepair::is_config_lost) &&
+         std::ranges::any_of(plan.streams, [](const StreamRepair& stream) {
+           return stream.account != global_account_name;
+         });
+}
+
 // Writes and verifies the new store. On an error nothing of it remains.
-StoreRepair write_staging(BlockPool& blocks, JournalSalvage& journal, const fs::path& staging) {
+StoreRepair write_staging(BlockPool& blocks, JournalSalvage& journal, const fs::path& staging,
+                          const std::string& default_account) {
   std::error_code ignored;
   fs::remove_all(staging, ignored);
   if (::mkdir(staging.c_str(), 0750) != 0) {
@@ -130,7 +147,8 @@ StoreRepair write_staging(BlockPool& blocks, JournalSalvage& journal, const fs::
   }
   std::random_device entropy;
   const std::uint64_t identity = std::uint64_t{entropy()} << 32U | entropy();
-  StoreRepair repair = repair_store(blocks, journal, blocking_disk(blocks, staging), identity);
+  StoreRepair repair =
+      repair_store(blocks, journal, blocking_disk(blocks, staging), identity, default_account);
   repair.error = repair.error.empty() ? recovery_complaint(staging) : repair.error;
   if (!repair.error.empty()) {
     fs::remove_all(staging, ignored);
@@ -153,7 +171,7 @@ int replace_store(BlockPool& blocks, JournalSalvage& journal, const fs::path& so
     }
   }
   const fs::path staging = target.parent_path() / repair_staging_name;
-  const StoreRepair repair = write_staging(blocks, journal, staging);
+  const StoreRepair repair = write_staging(blocks, journal, staging, request.default_account());
   if (!repair.error.empty()) {
     return repair_failed("cannot write the repaired store: " + repair.error +
                          ". The original is unchanged; --to NEW_DIR writes to another volume");
@@ -203,11 +221,17 @@ int run_repair(const std::vector<std::string>& arguments) {
   if (journal.unreadable_bytes() > 0) {
     complaint = number_text(journal.unreadable_bytes()) + " bytes cannot be read. " + complaint;
   }
-  const StoreRepair plan = repair_store(blocks, journal, nullptr, 1);
+  const StoreRepair plan = repair_store(blocks, journal, nullptr, 1, request->default_account());
   if (complaint.empty() && std::all_of(plan.streams.begin(), plan.streams.end(),
                                        [](const StreamRepair& each) { return each.is_intact(); })) {
     std::puts("The store is intact. Nothing was written.");
     return 0;
+  }
+  if (!request->account.has_value() && needs_account(plan)) {
+    std::fputs(store_report(plan, complaint).c_str(), stdout);
+    return repair_failed(
+        "a stream's account is lost, and this store has named accounts. Choose "
+        "its account with --account NAME. Nothing was written");
   }
   if (request->is_dry_run) {
     std::printf("%sDry run: nothing was written.\n", store_report(plan, complaint).c_str());

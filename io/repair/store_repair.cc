@@ -1,7 +1,6 @@
 #include "io/repair/store_repair.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "io/repair/store_writer.h"
@@ -9,21 +8,8 @@
 
 namespace rubus::io {
 
-namespace {
-
-std::string first_known_account(BlockPool& blocks, JournalSalvage& journal) {
-  for (const auto& [id, log] : journal.logs()) {
-    if (const auto identity = StreamSalvage(blocks, journal, log).find_identity()) {
-      return identity->account;
-    }
-  }
-  return std::string(global_account_name);
-}
-
-}  // namespace
-
 StoreRepair repair_store(BlockPool& blocks, JournalSalvage& journal, const BlockingDisk& target,
-                         std::uint64_t identity) {
+                         std::uint64_t identity, const std::string& default_account) {
   constexpr std::uint64_t segment_bytes_min = std::uint64_t{64} << 10U;
   StoreSettings settings;
   settings.identity = identity;
@@ -31,7 +17,6 @@ StoreRepair repair_store(BlockPool& blocks, JournalSalvage& journal, const Block
   settings.segment_bytes = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
       journal.largest_segment(), segment_bytes_min, settings.segment_bytes));
   StoreWriter writer(blocks, settings, target);
-  const std::string default_account = first_known_account(blocks, journal);
   StoreRepair repair;
   for (const auto& each : journal.logs()) {
     const LogId log{each.first};

@@ -33,8 +33,8 @@ struct StoreRepair {
 };
 
 // `journal` has been scanned. Writes a store with this `identity` to the empty directory `target`;
-// without a target it only reports.
+// without a target it only reports. A stream whose configuration is lost goes to `default_account`.
 StoreRepair repair_store(BlockPool& blocks, JournalSalvage& journal, const BlockingDisk& target,
-                         std::uint64_t identity);
+                         std::uint64_t identity, const std::string& default_account);
 
 }  // namespace rubus::io

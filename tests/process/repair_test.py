@@ -76,6 +76,35 @@ class Repair(StoreCase):
         self.place += "2"
         self.assertEqual(self.ask(self.serve(), "$JS.API.STREAM.INFO.S")["state"]["messages"], 40)
 
+    def test_the_operator_chooses_the_account_of_a_stream_that_lost_it(self):
+        self.place += "2"
+        config = Path(self.place + ".conf")
+
+        def serve_as(user):
+            config.write_text(f"""no_auth_user: {user}
+                accounts {{
+                    OTHER {{ jetstream: enabled, users: [{{user: other, password: o}}] }}
+                    OWNER {{ jetstream: enabled, users: [{{user: owner, password: o}}] }}
+                }}""")
+            return self.serve("-c", str(config))
+
+        for user in ("other", "owner"):
+            server = serve_as(user)
+            self.ask(server, "$JS.API.STREAM.CREATE.S", '{"name":"S","subjects":["s"]}')
+            self.ask(server, "s", f"of the {user}")
+            self.stop(server)
+        self.stop(serve_as("owner"))
+        segment = Path(self.place, "jetstream/shard.0/segment.1")
+        segment.write_bytes(segment.read_bytes().replace(b"OWNER", b"#####"))
+        self.assertIn("--account NAME", self.repair(code=1))
+        self.assertFalse(Path(self.place, "jetstream/damaged.1").exists())
+        self.assertIn("'OWNER > RECOVERED_", self.repair("--account", "OWNER"))
+        server = serve_as("other")
+        self.assertEqual(self.ask(server, "$JS.API.STREAM.NAMES")["streams"], ["S"])
+        self.stop(server)
+        stream, = self.ask(serve_as("owner"), "$JS.API.STREAM.LIST")["streams"]
+        self.assertEqual(stream["state"]["messages"], 1)
+
     def test_the_server_completes_an_interrupted_repair(self):
         self.segment.parent.rename(Path(self.data, "repair.tmp"))
         self.assertEqual(self.pull(self.serve()), "text 10")
