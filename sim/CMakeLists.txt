@@ -146,6 +146,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/memory_tasks.cc
   tasks/mqtt_stream_tasks.cc
   tasks/mqtt_tasks.cc
+  tasks/networks/address_tasks.cc
   tasks/networks/network_plan.cc
   tasks/networks/network_tasks.cc
   tasks/operator_tasks.cc

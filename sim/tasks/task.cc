@@ -60,7 +60,7 @@ std::vector<Task> all_tasks() {
                           durability_tasks,  consumer_setting_tasks,
                           read_tasks,        restore_tasks,
                           corruption_tasks,  request_burst_tasks,
-                          stop_tasks}) {
+                          stop_tasks,        address_tasks}) {
     const std::vector<Task> tasks = list();
     all.insert(all.end(), tasks.begin(), tasks.end());
   }

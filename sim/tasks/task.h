@@ -29,6 +29,7 @@ Scenario task_scenario(const Task& task, std::uint64_t seed);
 
 std::vector<Task> all_tasks();
 std::vector<Task> access_tasks();
+std::vector<Task> address_tasks();
 std::vector<Task> aged_read_tasks();
 std::vector<Task> aged_removal_tasks();
 std::vector<Task> aged_table_tasks();

@@ -90,7 +90,9 @@ void Errands::dial(Node& node, std::uint32_t shard, const DialPeer& wish) {
     stage_.note("node " + number_text(node.number()) + " dials " + host_text(wish.address));
   }
   count_dial(node, wish.address);
-  Node* target = host_at(nodes_, wish.address);
+  const auto reused = stage_.reused_addresses.find(host_text(wish.address));
+  Node* target = reused == stage_.reused_addresses.end() ? host_at(nodes_, wish.address)
+                                                         : &nodes_[reused->second];
   if (target == nullptr || network.is_blocked(node.number(), target->number()) ||
       network.is_blocked(target->number(), node.number())) {
     const Duration patience =

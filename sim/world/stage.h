@@ -2,6 +2,7 @@
 // and who looks on.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,7 @@ struct Stage {
   Calm calm;
   Network network;
   Resolver resolver;
+  std::map<std::string, std::uint32_t> reused_addresses;  // the node that now answers dials there
   Canary canary;
   Trace trace;
   std::vector<Check*> checks;
