@@ -326,9 +326,6 @@ void PeerTable::on_gossip(RouteSession& from, const RouteInfo& info) {
     url.port = static_cast<std::uint16_t>(info.port);
   }
   known_.add(info);
-  const ClusterOptions& cluster = step_.options->cluster;
-  url.username = cluster.username;
-  url.password = cluster.password;
   for (auto& [number, seed] : seeds_) {
     if (seed.url.host == url.host && seed.url.port == url.port) {
       seed.last_alive = step_.now;
@@ -341,7 +338,8 @@ void PeerTable::on_gossip(RouteSession& from, const RouteInfo& info) {
           numbers.push_back(target_number);
         }
       }
-      confirm(number);
+      retry_refused(number);
+      resolve(number);  // an announced name may have a new address
       for (const std::uint32_t target : numbers) {
         consider(target);
       }
@@ -459,7 +457,15 @@ RemoteUrl PeerTable::login_of(DialTicket dial) const {
     return {};
   }
   const auto seed = seeds_.find(target->seed);
-  return seed == seeds_.end() ? RemoteUrl{} : seed->second.url;
+  if (seed == seeds_.end()) {
+    return {};
+  }
+  RemoteUrl url = seed->second.url;
+  if (seed->second.is_learned) {
+    url.username = step_.options->cluster.username;
+    url.password = step_.options->cluster.password;
+  }
+  return url;
 }
 
 bool PeerTable::is_configured(DialTicket dial) const {

@@ -94,9 +94,9 @@ class PeerTable {
     RemoteUrl url;
     bool is_learned = false;
     bool is_resolving = false;
-    Instant resolved_at;   // of the last answer
-    Instant confirmed_at;  // when a lookup or a peer last gave its addresses
-    Instant last_alive;    // of a learned one: when it was learned or last connected
+    Instant resolved_at;    // of the last answer
+    Instant trusted_until;  // a lookup of its name has confirmed its addresses
+    Instant last_alive;     // of a learned one: when it was learned or last connected
     std::uint32_t failures = 0;
     Instant timer = Instant::never();
   };
@@ -121,6 +121,7 @@ class PeerTable {
   void settle_without_target(std::uint32_t number);
   void resolve(std::uint32_t number);
   void on_unresolved(std::uint32_t number, Seed& seed, const std::string& trouble);
+  void drop_former_addresses(std::uint32_t number);
   void resolve_later(std::uint32_t number, Duration delay);
   void consider(std::uint32_t number);
   void dial(std::uint32_t number);
@@ -130,7 +131,9 @@ class PeerTable {
   bool is_satisfied(const Target& target) const;
   bool is_lasting(const RouteSession& session) const;
   bool is_given_up(const Seed& seed) const;
-  void confirm(std::uint32_t seed);
+  void retry_refused(std::uint32_t seed);
+  bool leads_to_member(std::uint32_t seed) const;
+  void remove_routes();
   // Null: the name does not lead to exactly one server.
   const Target* only_server_of(std::uint32_t seed) const;
   Target* target_of(DialTicket dial);
@@ -178,7 +181,7 @@ void PeerTable::visit(V& v) const {
     v("port", seed.url.port);
     v("is_resolving", seed.is_resolving);
     v("is_learned", seed.is_learned);
-    v("confirmed_at", seed.confirmed_at);
+    v("trusted_until", seed.trusted_until);
     v("seed_failures", seed.failures);
     v("resolved_at", seed.resolved_at);
     v("last_alive", seed.last_alive);

@@ -1,5 +1,6 @@
 // Whom to dial, and when.
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
@@ -25,6 +26,13 @@ bool is_same(const std::optional<SubjectFilter>& a, const std::optional<SubjectF
 
 bool is_same_place(const Address& a, const Address& b) {
   return a.bytes == b.bytes && a.port == b.port && a.is_v6 == b.is_v6;
+}
+
+bool has_route(const ClusterOptions& cluster, const RemoteUrl& wanted) {
+  return std::ranges::any_of(cluster.routes, [&wanted](const RemoteUrl& each) {
+    return each.host == wanted.host && each.port == wanted.port &&
+           each.username == wanted.username && each.password == wanted.password;
+  });
 }
 
 }  // namespace
@@ -56,23 +64,9 @@ void PeerTable::stop() {
 
 void PeerTable::on_options(const Options& before) {
   const ClusterOptions& cluster = step_.options->cluster;
-  const auto has = [](const std::vector<RemoteUrl>& urls, const RemoteUrl& wanted) {
-    return std::any_of(urls.begin(), urls.end(), [&wanted](const RemoteUrl& each) {
-      return each.host == wanted.host && each.port == wanted.port &&
-             each.username == wanted.username && each.password == wanted.password;
-    });
-  };
-  std::vector<std::uint32_t> gone;
-  for (const auto& [number, seed] : seeds_) {
-    if (!seed.is_learned && !has(cluster.routes, seed.url)) {
-      gone.push_back(number);
-    }
-  }
-  for (const std::uint32_t number : gone) {
-    remove_seed(number);
-  }
+  remove_routes();
   for (const RemoteUrl& url : cluster.routes) {
-    if (is_started_ && !has(before.cluster.routes, url)) {
+    if (is_started_ && !has_route(before.cluster, url)) {
       resolve(add_seed(url, false));
     }
   }
@@ -80,6 +74,35 @@ void PeerTable::on_options(const Options& before) {
   if (is_started_) {
     tell_clients();
   }
+}
+
+// While a remaining route leads to the cluster, its members stay as discovered servers, as they
+// would after a restart. Nobody would announce them again, and the mesh would have a gap.
+void PeerTable::remove_routes() {
+  std::vector<std::uint32_t> gone;
+  bool stays_in_cluster = false;
+  for (const auto& [number, seed] : seeds_) {
+    if (!seed.is_learned && !has_route(step_.options->cluster, seed.url)) {
+      gone.push_back(number);
+    } else if (!seed.is_learned) {
+      stays_in_cluster = stays_in_cluster || leads_to_member(number);
+    }
+  }
+  for (const std::uint32_t number : gone) {
+    if (stays_in_cluster && leads_to_member(number)) {
+      Seed& seed = seeds_.find(number)->second;
+      seed.is_learned = true;
+      seed.last_alive = step_.now;
+    } else {
+      remove_seed(number);
+    }
+  }
+}
+
+bool PeerTable::leads_to_member(std::uint32_t seed) const {
+  return std::ranges::any_of(targets_, [this, seed](const auto& each) {
+    return each.second.seed == seed && members_.contains(each.second.server_id);
+  });
 }
 
 // What may cross a route is agreed on when it begins, and so is who may begin one: routes that
@@ -119,12 +142,12 @@ std::uint32_t PeerTable::add_seed(const RemoteUrl& url, bool is_learned) {
   Seed seed;
   seed.url = url;
   seed.is_learned = is_learned;
-  seed.last_alive = seed.confirmed_at = step_.now;
+  seed.last_alive = step_.now;
   seeds_.emplace(number, seed);
   return number;
 }
 
-// Its connections go as well: who reconfigures routes wants them gone.
+// Its connections go as well.
 void PeerTable::remove_seed(std::uint32_t number) {
   const auto found = seeds_.find(number);
   ensure(found != seeds_.end(), "only a known seed is removed");
@@ -241,7 +264,10 @@ void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
     return;
   }
   seed.failures = 0;
-  const bool is_literal = is_address_text(seed.url.host);
+  const bool is_name = !is_address_text(seed.url.host);
+  if (is_name) {
+    seed.trusted_until = step_.now + resolve_again;
+  }
   if (found.addresses.size() > 1) {
     step_.reached.mark(Reached::resolve_many);
   }
@@ -249,6 +275,7 @@ void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
     target.is_current = target.is_current && target.seed != number;
   }
   std::vector<std::uint32_t> fresh;
+  std::vector<std::uint32_t> former_owners;
   for (Address address : found.addresses) {
     address.port = seed.url.port;
     Target* known = nullptr;
@@ -260,7 +287,7 @@ void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
       // that has to be asked again.
       const auto owner = seeds_.find(known->seed);
       if (!seed.is_learned && (owner == seeds_.end() || owner->second.is_learned)) {
-        known->seed = number;
+        former_owners.push_back(std::exchange(known->seed, number));
       }
       known->is_current = known->is_current || known->seed == number;
       continue;
@@ -272,6 +299,20 @@ void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
     targets_.emplace(made, target);
     fresh.push_back(made);
   }
+  drop_former_addresses(number);
+  if (is_name) {
+    retry_refused(number);
+  }
+  for (const std::uint32_t made : fresh) {
+    consider(made);
+  }
+  settle_without_target(number);
+  for (const std::uint32_t owner : former_owners) {
+    settle_without_target(owner);
+  }
+}
+
+void PeerTable::drop_former_addresses(std::uint32_t number) {
   std::vector<std::uint32_t> gone;
   for (const auto& [target_number, target] : targets_) {
     // An address that left the name stays while its connection stands.
@@ -282,13 +323,6 @@ void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
   for (const std::uint32_t old : gone) {
     drop_target(old);
   }
-  if (seeds_.contains(number) && !is_literal) {
-    confirm(number);
-  }
-  for (const std::uint32_t made : fresh) {
-    consider(made);
-  }
-  settle_without_target(number);
 }
 
 // ---- addresses ----------------------------------------------------------------------------------
@@ -337,8 +371,7 @@ bool PeerTable::is_given_up(const Seed& seed) const {
 }
 
 // A server that was refused as unknown need not wait for the backoff.
-void PeerTable::confirm(std::uint32_t seed) {
-  seeds_.find(seed)->second.confirmed_at = step_.now;
+void PeerTable::retry_refused(std::uint32_t seed) {
   for (auto& [number, target] : targets_) {
     if (target.seed == seed && target.is_in_doubt && target.pending.value == 0) {
       target.is_in_doubt = false;
@@ -390,8 +423,8 @@ void PeerTable::dial(std::uint32_t number) {
   }
   disarm(target, number);
   const Seed& source = seed->second;
-  target.is_in_doubt = (source.is_learned || !is_address_text(source.url.host)) &&
-                       step_.now - source.confirmed_at > resolve_again;
+  target.is_in_doubt =
+      (source.is_learned || !is_address_text(source.url.host)) && step_.now >= source.trusted_until;
   target.pending = DialTicket{++dials_made_};
   dialing_.emplace(target.pending, number);
   step_.output->dials.push_back(wish_for(target, target.pending, target.redial.begin(step_.now)));

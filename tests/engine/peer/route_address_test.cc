@@ -1,6 +1,7 @@
 // Which servers a route's addresses may lead to. See ADR 180.
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -103,6 +104,15 @@ TEST_P(FormerAddress, leads_to_any_server_once_it_is_confirmed) {
   EXPECT_TRUE(admits(info_line("ND", "c", second_store)));
 }
 
+TEST_P(FormerAddress, leads_only_to_the_server_that_was_announced) {
+  lose_peer(first_store);
+  const std::string host = GetParam() ? "node-c:6222" : "10.0.0.3:6400";
+  harness.send(join(harness, "NE", "e"),
+               info_line("NF", "f", R"(,"ip":"nats-route://)" + host + R"(/")"));
+  EXPECT_FALSE(admits(info_line("ND", "c", second_store)));
+  EXPECT_TRUE(admits(info_line("NF", "f", second_store)));
+}
+
 TEST_P(FormerAddress, is_in_doubt_right_after_a_lasting_route_until_it_is_confirmed) {
   const int route = meet_peer(first_store);
   harness.advance(seconds(3));
@@ -113,6 +123,32 @@ TEST_P(FormerAddress, is_in_doubt_right_after_a_lasting_route_until_it_is_confir
 }
 
 INSTANTIATE_TEST_SUITE_P(NameOrGossip, FormerAddress, testing::Bool());
+
+TEST(DiscoveredAddress, is_dialed_for_a_newcomer_after_a_name_has_taken_it_and_left_it) {
+  Options options = clustered();
+  ShardHarness harness(options);
+  const auto answer = [&harness](std::string_view address) {
+    auto found = std::make_shared<HostAddresses>();
+    found->addresses.emplace_back().bytes.fill(static_cast<std::uint8_t>(address.back()));
+    harness.step({HostResolved{std::exchange(harness.resolves(), {}).at(0).ticket, found}});
+  };
+  constexpr std::string_view old_address = R"(,"ip":"nats-route://10.0.0.3:6222/")";
+  const int seed = join(harness, "NB", "b");
+  harness.send(seed, info_line("NC", "c", old_address));
+  answer("10.0.0.3");
+  options.cluster.routes = {{"node-c", 6222, "", "", false}};
+  harness.reload(options);
+  answer("10.0.0.3");
+  harness.advance(seconds(3));
+  const auto refused = std::make_shared<const DialTrouble>(DialTrouble{"connection refused"});
+  harness.step({DialFailed{std::exchange(harness.dials(), {}).at(0).ticket, refused}});
+  answer("10.0.0.4");
+  harness.dials().clear();
+  harness.send(seed, info_line("ND", "d", old_address));
+  answer("10.0.0.3");
+  ASSERT_EQ(harness.dials().size(), 1U);
+  EXPECT_EQ(harness.dials()[0].address.bytes[0], '3');
+}
 
 }  // namespace
 }  // namespace rubus::test
