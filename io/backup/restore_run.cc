@@ -77,7 +77,7 @@ class RestoreRun {
  private:
   void restore_all() {
     for_each_saved(streams_, [this](const SavedStream& stream) {
-      if (is_left_alone(stream.name) && is_offline(stream.name)) {
+      if (is_left_alone(stream.name) && unanswered_.contains(stream.name)) {
         throw BackupError(
             "it exists but is offline; bring it back, or delete it and restore again");
       }
@@ -116,16 +116,6 @@ class RestoreRun {
     return exists(name) && !unused_.contains(name);
   }
 
-  // A stream without a quorum is listed, but does not answer. One that was missing from the first
-  // list may have returned since.
-  bool is_offline(const std::string& name) {
-    return unanswered_.contains(name) ||
-           (listed(name).is_offline &&
-            std::ranges::any_of(list_account_streams(client_), [&name](const ListedStream& each) {
-              return each.name == name && each.is_offline;
-            }));
-  }
-
   bool has_never_held_a_message(const SavedStream& saved) {
     StreamAnswer info;
     client_.retry(
@@ -141,17 +131,43 @@ class RestoreRun {
 
   // After a loss of all volumes, rubus apply creates the declared streams again, empty.
   void find_unused_streams() {
+    if (choice_.overwrites) {
+      return;
+    }
     for (const SavedStream& stream : streams_) {
-      if (!choice_.overwrites && exists(stream.name)) {
+      if (exists(stream.name)) {
         examine_existing(stream);
       }
     }
     // A server can have returned during the wait for a later stream.
+    list_offline_streams_again();
     for (const SavedStream& stream : streams_) {
-      if (unanswered_.contains(stream.name) && answers_now(stream.name)) {
+      if (!exists(stream.name)) {
+        continue;
+      }
+      if (listed(stream.name).is_offline) {
+        unused_.erase(stream.name);  // its origins are unknown
+        unanswered_.insert(stream.name);
+      } else if (unanswered_.contains(stream.name) && answers_now(stream.name)) {
         examine_existing(stream);
       }
     }
+  }
+
+  void list_offline_streams_again() {
+    const auto is_unknown = [this](const ListedStream& stream) {
+      return stream.is_offline || unanswered_.contains(stream.name);
+    };
+    if (std::ranges::none_of(existing_, is_unknown)) {
+      return;
+    }
+    std::vector<ListedStream> fresh = list_account_streams(client_);
+    std::erase_if(fresh, [&](const ListedStream& each) {
+      return !exists(each.name) || !is_unknown(listed(each.name));
+    });
+    std::erase_if(existing_, is_unknown);
+    existing_.insert(existing_.end(), fresh.begin(), fresh.end());
+    std::ranges::sort(existing_, {}, &ListedStream::name);
   }
 
   void examine_existing(const SavedStream& stream) {
@@ -362,7 +378,7 @@ class RestoreRun {
   const BackupDirectory& directory_;
   const RestoreChoice& choice_;
   std::vector<SavedStream> streams_;
-  const std::vector<ListedStream> existing_;  // before the restore
+  std::vector<ListedStream> existing_;  // before the restore
   const bool is_writable_;
   std::map<std::string, Archived> archived_;  // the streams that will be restored
   std::map<std::string, ReplacedStream> replaced_;

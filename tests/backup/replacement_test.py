@@ -201,6 +201,32 @@ class Replacements(GenerationsCase):
                 away.start()
                 self.assertIn("S: exists, not restored", restore.result())
 
+    def test_an_empty_copy_that_returns_is_removed_before_its_origin_is_restored(self):
+        nodes = self.servers(rubus(), 3)
+        self.client = nodes[0].connect()
+        self.add_stream(self.client, "O", 3)
+        self.add_stream(self.client, "C", sources=[{"name": "O"}])
+        self.put(self.client, "O.a")
+        self.wait_for("C", messages=1)
+        self.run_tool("backup", nodes[0])
+        for name in "CO":
+            self.must(self.client, f"STREAM.DELETE.{name}")
+        self.add_stream(self.client, "C", sources=[{"name": "O"}])
+        leader = self.must(self.client, "STREAM.INFO.C")["cluster"]["leader"]
+        away, other, _ = sorted(nodes, key=lambda node: node.name != leader)
+        away.kill()
+        self.client = other.connect()
+        self.ask(self.client, "STREAM.LIST", until=lambda answer: answer.get("missing") == ["C"])
+        watcher = other.connect().sub("$JS.API.STREAM.INFO.C").sync()
+        changes = other.connect().sub("$JS.API.STREAM.DELETE.C")
+        changes.sub("$JS.API.STREAM.RESTORE.O", "2").sync()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            restore = pool.submit(self.run_tool, "restore", other, "--missing")
+            watcher.message()
+            away.start()
+            self.assertIn("C: replaced", restore.result())
+        self.assertEqual(changes.message().subject, "$JS.API.STREAM.DELETE.C")
+
     def test_a_source_continues_after_a_backup_without_positions(self):
         for binary, options in ((PEER, {}), (rubus(), {"store": "backup_format: tar"})):
             self.server, = self.servers(binary, **options)
