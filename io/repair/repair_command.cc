@@ -35,7 +35,8 @@ constexpr const char* repair_help =
     "files move to jetstream/damaged.N, so the volume needs space for a copy of the messages.\n\n"
     "  --dry-run       List what is lost and change nothing\n"
     "  --to NEW_DIR    Write the repaired store to this new 'store_dir' and leave DIR unchanged\n"
-    "  --account NAME  The account that gets the streams whose own account is unreadable\n\n"
+    "  --account NAME  The account that gets all streams whose own account is unreadable. If they\n"
+    "                  may belong to different tenants, choose one that only operators use\n\n"
     "Exit code: 0 repaired or intact, 1 not repaired, 2 wrong arguments, 10 in use, 11 no store.\n";
 
 struct RepairRequest {
@@ -47,6 +48,12 @@ struct RepairRequest {
   std::string default_account() const { return account.value_or(std::string(global_account_name)); }
 };
 
+bool is_account_name(const std::string& text) {
+  constexpr std::size_t size_max = 255;
+  return !text.empty() && text.size() <= size_max && !text.starts_with('-') &&
+         visible_text(text) == text;
+}
+
 std::optional<RepairRequest> parse_repair_request(const std::vector<std::string>& arguments) {
   RepairRequest request;
   for (auto word = arguments.begin(); word != arguments.end(); ++word) {
@@ -54,8 +61,7 @@ std::optional<RepairRequest> parse_repair_request(const std::vector<std::string>
       request.is_dry_run = true;
     } else if (*word == "--to" && word + 1 != arguments.end() && !word[1].empty()) {
       request.destination = *++word;
-    } else if (*word == "--account" && word + 1 != arguments.end() && !word[1].empty() &&
-               !word[1].starts_with('-')) {
+    } else if (*word == "--account" && word + 1 != arguments.end() && is_account_name(word[1])) {
       request.account = *++word;
     } else if (word->starts_with('-') || !request.directory.empty()) {
       return std::nullopt;
@@ -102,7 +108,9 @@ std::string stream_report(const StreamRepair& stream) {
     text += "\n";
   }
   if (stream.is_config_lost) {
-    text += "  lost: the stream's name, account and configuration\n";
+    text +=
+        "  lost: the stream's name, account and configuration. If the server has named accounts,\n"
+        "        --account NAME chooses one for all such streams, and its users can read them\n";
   }
   if (stream.is_checkpoint_lost) {
     text += "  lost: part of its checkpoint; the state was rebuilt from the remaining records\n";

@@ -111,6 +111,7 @@ class Repair(StoreCase):
 
     def test_refusals(self):
         self.repair("--force", code=2)
+        self.repair("--account", "A\nB", code=2)
         self.serve()
         self.repair(code=IN_USE)
         self.place += "2"
