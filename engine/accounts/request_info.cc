@@ -1,8 +1,8 @@
 #include "engine/accounts/request_info.h"
 
 #include <algorithm>
+#include <array>
 
-#include "engine/base/json_reader.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_members.h"
 #include "engine/text/json_writer.h"
@@ -77,18 +77,42 @@ std::string RequestInfo::json() const {
   return text;
 }
 
+RequestInfo read_request_info(std::string_view headers) {
+  RequestInfo info;
+  std::string start;
+  std::int64_t id = 0;
+  const std::array<JsonField, 15> fields = {{{"start", &start},
+                                             {"host", &info.host},
+                                             {"id", &id},
+                                             {"acc", &info.account},
+                                             {"svc", &info.service},
+                                             {"user", &info.user},
+                                             {"name", &info.name},
+                                             {"lang", &info.lang},
+                                             {"ver", &info.version},
+                                             {"rtt", &info.round_trip.nanoseconds},
+                                             {"server", &info.server},
+                                             {"cluster", &info.cluster},
+                                             {"kind", &info.kind},
+                                             {"client_type", &info.client_type},
+                                             {"reply", &info.reply}}};
+  // The account comes before the client's own texts, and must be known even if those are invalid.
+  read_json_fields(header_value(headers, request_info_header), fields);
+  if (!start.empty() && !go_parse_time(start, info.start).empty()) {
+    info.start = {};
+  }
+  info.id = static_cast<std::uint64_t>(std::max<std::int64_t>(id, 0));
+  info.round_trip.nanoseconds = std::max<std::int64_t>(info.round_trip.nanoseconds, 0);
+  return info;
+}
+
 std::string imported_fast_batch_reply(const PublishCommand& publish) {
   const std::string_view headers = publish.body.substr(0, publish.header_size);
   if (!publish.reply.starts_with("_R_.") ||
       headers.find(fast_batch_suffix) == std::string_view::npos) {
     return {};
   }
-  JsonReader reader(header_value(headers, request_info_header));
-  std::string key;
-  std::string reply;
-  for (bool is_read = reader.begin_object(); is_read && reader.next_member(key);) {
-    is_read = key == "reply" ? reader.read_string(reply) : reader.skip_value();
-  }
+  const std::string reply = read_request_info(headers).reply;
   return reply.ends_with(fast_batch_suffix) ? reply : std::string();
 }
 

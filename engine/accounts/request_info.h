@@ -38,6 +38,8 @@ struct RequestInfo {
 
 constexpr std::string_view fast_batch_suffix = ".$FI";
 
+// The account is empty if the block has no header of that name.
+RequestInfo read_request_info(std::string_view headers);
 // Whether the name of the header occurs anywhere in the block, in any case.
 bool mentions_request_info(std::string_view headers);
 // The block without anything that a client library could read as this header: lines of that name in

@@ -6,6 +6,7 @@
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/consumer/ack.h"
+#include "engine/jetstream/api/audited_client.h"
 #include "engine/jetstream/api/direct_get.h"
 #include "engine/jetstream/api/redrive.h"
 #include "engine/jetstream/api/stray_imports.h"
@@ -398,7 +399,7 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
   // The advisories of a backup or restore name the client too.
   if (context_.post.is_heard(streams.account, api_audit_subject) ||
       subject.starts_with("STREAM.SNAPSHOT.") || subject.starts_with("STREAM.RESTORE.")) {
-    fill_asker(streams, source, call.asker);
+    call.asker = audited_client(call, source);
   }
   if (!find_endpoint(call, subject)) {
     call.refuse_unknown(subject);
@@ -435,22 +436,6 @@ bool JetStream::on_direct_get(AccountStreams& streams, std::string_view names,
     context_.post.send(streams.account, publish.reply, {}, no_responders, {});
   }
   return true;
-}
-
-// Who watches the API is told who asked.
-void JetStream::fill_asker(const AccountStreams& streams, const MessageSource& source,
-                           RequestInfo& asker) {
-  context_.delivery.tell_server(source, asker);
-  context_.delivery.tell_asker(source, true, asker);
-  // Neither a route nor a shard says which of its clients asked.
-  if (source.kind == ConnectionKind::route || source.kind == ConnectionKind::sibling) {
-    RequestInfo remote;
-    remote.account = streams.account.name();
-    remote.server =
-        asker.server.empty() ? context_.step.options->identity.server_name : asker.server;
-    remote.cluster = asker.cluster;
-    asker = std::move(remote);
-  }
 }
 
 // Others are to be heard between requests that look at much; and who asks while the logs are still

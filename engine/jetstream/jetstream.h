@@ -137,7 +137,6 @@ class JetStream {
                 LeaderScope scope);
   bool on_api(AccountStreams& streams, std::string_view subject, const MessageSource& source,
               const PublishCommand& publish, std::string_view sender);
-  void fill_asker(const AccountStreams& streams, const MessageSource& source, RequestInfo& asker);
   bool find_endpoint(ApiCall& call, std::string_view subject);
   void on_request(ApiCall& call);
   bool on_direct_get(AccountStreams& streams, std::string_view names,

@@ -185,11 +185,7 @@ void LeafSession::join() {
   silence_.start(is_dialed());
   arm_ping_timer();
   table_.on_joined(*this);
-  if (is_dialed()) {
-    context_.tell_connected(record(nullptr).connection);
-  } else {
-    context_.tell_counted(link_.account->name());
-  }
+  context_.tell_connected(record(nullptr).connection);
 }
 
 // A connection keeps its account and rights until the configuration no longer has them.

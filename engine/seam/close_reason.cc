@@ -45,7 +45,7 @@ std::string_view close_reason_text(CloseReason reason) {
     case CloseReason::maximum_subscriptions:
       return "Maximum Subscriptions Exceeded";
     case CloseReason::maximum_account_connections:
-      return "Maximum Account Active Connections Exceeded";
+      return "Maximum Account Connections Exceeded";
     case CloseReason::missing_account:
       return "Missing Account";
     case CloseReason::server_shutdown:

@@ -150,6 +150,10 @@ void ClientConnection::finish_close(CloseReason reason, bool after_flush) {
   ConnectionRecord closed = record();
   closed.stop = context_.step.wall;
   closed.reason = reason;
+  if (reason == CloseReason::maximum_account_connections && account_ == nullptr &&
+      user() != nullptr) {
+    closed.account = user()->account;  // it logged in, but was not admitted
+  }
   is_list_copied_ = subscriptions() <= RetiringSubscriptions::copied_at_once_max;
   if (is_list_copied_) {
     closed.subscription_records = record_last_subscriptions(owned_.first());

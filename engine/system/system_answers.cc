@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/accounts/request_info.h"
 #include "engine/accounts/service_responses.h"
 #include "engine/base/text_number.h"
 #include "engine/monitor/accountz.h"
@@ -11,7 +12,7 @@
 #include "engine/routing/reply_address.h"
 #include "engine/routing/subject.h"
 #include "engine/system/system_services.h"
-#include "engine/system/user_info.h"
+#include "engine/trace/trace_headers.h"
 
 namespace rubus {
 
@@ -51,7 +52,7 @@ std::string SystemServices::asker_of(const PublishCommand& publish) const {
   if (!came_through_import(publish.reply)) {
     return account_name_;
   }
-  std::string asker = requester_of(publish).account;
+  std::string asker = read_request_info(header_block_of(publish)).account;
   return accounts_.all().count(asker) != 0 ? asker : std::string();
 }
 
@@ -114,7 +115,7 @@ void SystemServices::ask_count(Request request, std::string_view payload,
   const std::size_t blank = std::min(payload.find(' '), payload.size());
   request.options.subject = payload.substr(0, blank);
   request.options.queue = payload.substr(std::min(blank + 1, payload.size()));
-  request.account = requester_of(publish).account;
+  request.account = read_request_info(header_block_of(publish)).account;
   if (request.account.empty()) {
     request.account = account_name_;
   }

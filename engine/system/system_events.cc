@@ -1,6 +1,7 @@
 // What the server tells of itself, its accounts and its clients.
 #include <algorithm>
 
+#include "engine/accounts/account_exports.h"
 #include "engine/monitor/accstatz.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/jwt_fields.h"
@@ -164,13 +165,23 @@ void SystemServices::tell(const News& news, const MonitorFacts& facts) {
   }
 }
 
+// Only an export leads to a stream, whose interest is unknown until it has started.
+void SystemServices::publish_client_event(std::string subject, std::string_view type,
+                                          const ConnectionRecord& record) {
+  const AccountOptions* const system =
+      early_events_.is_holding() ? find_account_options(accounts_.effective(), account_name_)
+                                 : nullptr;
+  if (system != nullptr && !system->stream_exports.empty()) {
+    early_events_.add(std::move(subject), client_event(type, record));
+  } else if (is_wanted(subject)) {
+    publish(std::move(subject), client_event(type, record));
+  }
+}
+
 void SystemServices::on_connect(const ConnectionRecord& connection) {
   const std::string& account = connection.account;
   tell_account(account);
-  std::string subject = "$SYS.ACCOUNT." + account + ".CONNECT";
-  if (is_wanted(subject)) {
-    publish(std::move(subject), client_event("client_connect", connection));
-  }
+  publish_client_event("$SYS.ACCOUNT." + account + ".CONNECT", "client_connect", connection);
 }
 
 // A client that has not logged in belongs to the global account, as far as is told; a leaf node to
@@ -180,17 +191,20 @@ void SystemServices::on_disconnect(const ConnectionRecord& closed) {
     tell_account(closed.account);
   }
   std::string refused = "$SYS.SERVER." + context_.options->identity.server_id + ".CLIENT.AUTH.ERR";
-  if (closed.reason == CloseReason::authentication_failure && is_wanted(refused)) {
-    publish(std::move(refused), client_event("client_disconnect", closed));
+  if (closed.reason == CloseReason::authentication_failure) {
+    publish_client_event(std::move(refused), "client_disconnect", closed);
   }
   if (closed.is_leaf && closed.account.empty()) {
     return;
   }
   std::string subject =
       std::string("$SYS.ACCOUNT.").append(account_told(closed)).append(".DISCONNECT");
-  if (is_wanted(subject)) {
-    publish(std::move(subject), client_event("client_disconnect", closed));
-  }
+  publish_client_event(std::move(subject), "client_disconnect", closed);
+}
+
+void SystemServices::on_shutdown() {
+  early_events_.release_all();
+  tell_server_event("SHUTDOWN");
 }
 
 void SystemServices::on_callout_refusal(const ConnectionRecord& refused, std::string_view reason) {

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "engine/accounts/request_info.h"
 #include "engine/base/text_number.h"
 #include "engine/connections/connections.h"
 #include "engine/delivery.h"
@@ -12,6 +13,7 @@
 #include "engine/routing/subject.h"
 #include "engine/system/server_json.h"
 #include "engine/system/user_info.h"
+#include "engine/trace/trace_headers.h"
 #include "engine/wire/rewritten_publish.h"
 
 namespace rubus {
@@ -91,7 +93,11 @@ void SystemServices::arm(Duration delay) {
   context_.timers.arm({next_heartbeat_, {no_connection_slot, 0}, TimerKind::heartbeat});
 }
 
-void SystemServices::on_timer(const Timer& /*timer*/) {
+void SystemServices::on_timer(const Timer& timer) {
+  if (EarlyEvents::owns(timer)) {
+    early_events_.on_timer();
+    return;
+  }
   for (auto at = servers_.begin(); at != servers_.end();) {
     at = context_.now - at->second > server_silence_max ? servers_.erase(at) : std::next(at);
   }
@@ -357,7 +363,7 @@ void SystemServices::on_connection_command(const Request& request) {
 
 void SystemServices::on_user_info(const Request& request, const MessageSource& source,
                                   const PublishCommand& publish) {
-  const RequesterSaid said = requester_of(publish);
+  const RequestInfo said = read_request_info(header_block_of(publish));
   const ClientConnection* session = nullptr;
   if (said.id != 0) {
     const bool is_here = said.server == context_.options->identity.server_name;

@@ -25,6 +25,7 @@
 #include "engine/monitor/monitor_desk.h"
 #include "engine/routing/message_source.h"
 #include "engine/routing/service.h"
+#include "engine/system/early_events.h"
 #include "engine/system/system_request.h"
 
 namespace rubus {
@@ -74,12 +75,13 @@ class SystemServices {
   // The account has more connections or fewer.
   void tell_account(const std::string& account);
   void on_lame_duck() { tell_server_event("LAMEDUCK"); }
-  void on_shutdown() { tell_server_event("SHUTDOWN"); }
+  void on_shutdown();
 
   template <class V>
   void visit(V& v) const {
     v("published", sequence_);
     v("events", events_);
+    early_events_.visit(v);
     for (const auto& [account, line] : asked_) {
       v("asker", std::string_view(account));
       v("requests", line.requests.size());
@@ -168,6 +170,8 @@ class SystemServices {
   std::string account_event(const AccountRecord& account);
   std::string client_event(std::string_view type, const ConnectionRecord& record,
                            std::string_view reason = {});
+  void publish_client_event(std::string subject, std::string_view type,
+                            const ConnectionRecord& record);
   bool are_numbers_wanted(const std::string& account) const;
   void tell_server_event(std::string_view word);
   void arm(Duration delay);
@@ -192,6 +196,9 @@ class SystemServices {
   std::vector<Request> reloading_;           // that the reload under way is for
   std::vector<Request> reload_next_;         // that came meanwhile
   SliceQueue::Job answer_job_{context_.slices, [this] { answer_in_slice(); }};
+  EarlyEvents early_events_{context_, [this](std::string subject, std::string payload) {
+                              publish(std::move(subject), std::move(payload));
+                            }};
   std::uint64_t sequence_ = 0;
   std::uint64_t events_ = 0;
   SortedMap<std::string, Instant> servers_;  // others by id, when last heard of

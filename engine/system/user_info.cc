@@ -1,7 +1,5 @@
 #include "engine/system/user_info.h"
 
-#include "engine/accounts/request_info.h"
-#include "engine/base/json_reader.h"
 #include "engine/text/json_writer.h"
 
 namespace rubus {
@@ -21,34 +19,6 @@ void write_side(JsonWriter& json, std::string_view key, const std::vector<std::s
 }
 
 }  // namespace
-
-RequesterSaid requester_of(const PublishCommand& publish) {
-  RequesterSaid said;
-  const std::string_view headers = publish.body.substr(0, publish.header_size);
-  const std::string wanted = std::string("\r\n").append(request_info_header).append(":");
-  const std::size_t at = headers.find(wanted);
-  if (at == std::string_view::npos) {
-    return said;
-  }
-  const std::size_t begin = at + wanted.size();
-  JsonReader reader(headers.substr(begin, headers.find("\r\n", begin) - begin));
-  std::string key;
-  bool is_read = reader.begin_object();
-  while (is_read && reader.next_member(key)) {
-    std::int64_t number = 0;
-    if (key == "id") {
-      is_read = reader.read_integer(number);
-      said.id = number > 0 ? static_cast<std::uint64_t>(number) : 0;
-    } else if (key == "server") {
-      is_read = reader.read_string(said.server);
-    } else if (key == "acc") {
-      is_read = reader.read_string(said.account);
-    } else {
-      is_read = reader.skip_value();
-    }
-  }
-  return said;
-}
 
 std::string user_info_text(const ClientConnection& session, WallTime now) {
   const ConnectionRecord record = session.record();

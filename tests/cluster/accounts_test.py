@@ -180,6 +180,19 @@ class Messages(ServerCase):
     def test_another_account_consumes_through_every_server(self):
         self.check_imports(self.clients(self.stream_mesh(top=IMPORTS), "b"), 3)
 
+    def test_the_audit_shows_only_the_account_of_an_import_that_shares_nothing(self):
+        nodes = self.stream_mesh(top=IMPORTS)
+        self.create(nodes[0].connect())
+        self.wait_whole(nodes[0].connect())
+        watcher = nodes[0].connect().sub("$JS.EVENT.ADVISORY.API")
+        for node in nodes:
+            self.assert_bus_works(node.connect(), watcher)
+        for guest in self.clients(nodes, "b"):
+            self.ask(guest, "STREAM.PURGE.S")
+            client = json.loads(watcher.message().payload)["client"]
+            self.assertEqual((client["acc"], client["svc"]), ("B", "A"))
+            self.assertFalse({"user", "host", "name", "id"} & set(client), client)
+
     def put_across_accounts(self, nodes):
         self.create(nodes[0].connect(), "KV_B", len(nodes), subjects=["$KV.B.>", "orders"])
         sequence = 0

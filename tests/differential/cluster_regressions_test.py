@@ -113,6 +113,16 @@ class Cluster(StreamCase):
         while (event := watcher.message().subject.split(".")[4]) != "DELETED":
             self.assertNotEqual(event, "CREATED")
 
+    def test_the_system_account_hears_of_elections_with_their_account(self):
+        self.add_consumer()
+        system = self.followers[0].connect("sys").sub("$JS.EVENT.ADVISORY.*.LEADER_ELECTED.>")
+        for node in (self.first, self.followers[1]):
+            self.assert_bus_works(node.connect("sys"), system)
+        self.ask(self.client, "STREAM.LEADER.STEPDOWN.S")
+        events = [json.loads(system.message().payload) for _ in range(2)]
+        self.assertCountEqual([(each["account"], each.get("consumer")) for each in events],
+                              [("OWNER0", None), ("OWNER0", "C")])
+
     def test_elections_and_a_lost_quorum_are_announced(self):
         self.add_consumer()
         system = self.first.connect("sys").sub("$JS.EVENT.ADVISORY.DOMAIN.LEADER_ELECTED", "event")
@@ -127,8 +137,10 @@ class Cluster(StreamCase):
         sp.wait_until(lambda: self.followers[0].server.get_json("/jsz")["consumers"] == 1,
                       "the consumer on the survivor")
         self.client.sub("$JS.EVENT.ADVISORY.*.QUORUM_LOST.>").sync()
+        system = self.followers[0].connect("sys").sub("$JS.EVENT.ADVISORY.*.QUORUM_LOST.>").sync()
         self.first.kill()
         self.followers[1].kill()
+        self.assertEqual(json.loads(system.message(30).payload)["account"], "OWNER0")
         events = [json.loads(self.client.message(30).payload) for _ in range(2)]
         self.assertCountEqual(
             [(each["type"].rpartition(".")[2], each["stream"], each.get("consumer"))

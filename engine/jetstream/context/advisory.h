@@ -35,4 +35,18 @@ void publish_advisory(JetStreamContext& context, Account& account, std::string_v
   context.post.send_event(account, subject, text);
 }
 
+// An advisory about a leader or a quorum, of which the system account gets a copy.
+template <class Write>
+void publish_group_advisory(JetStreamContext& context, Account& account, std::string_view event,
+                            std::string_view type, const Write& write) {
+  publish_advisory(context, account, event, type, write);
+  Account* const system = context.accounts.find(context.step.options->system_account);
+  if (system != nullptr && system->is_system()) {
+    publish_advisory(context, *system, event, type, [&](JsonWriter& json) {
+      json.text("account", account.name());
+      write(json);
+    });
+  }
+}
+
 }  // namespace rubus

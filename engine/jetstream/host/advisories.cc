@@ -34,7 +34,11 @@ void StreamAdvisories::advise(std::string_view event, std::string_view consumer,
     json.text_if_set("consumer", consumer);
     write(json);
   };
-  publish_advisory(context_, account_, names, type, write_all, type == "consumer_ack");
+  if (type.ends_with("leader_elected")) {
+    publish_group_advisory(context_, account_, names, type, write_all);
+  } else {
+    publish_advisory(context_, account_, names, type, write_all, type == "consumer_ack");
+  }
 }
 
 void StreamAdvisories::stream_action(std::string_view action) const {

@@ -77,7 +77,7 @@ void QuorumWatch::advise_quorum_lost(GroupId id) {
   const std::string& stream = host->stream().config().name;
   const auto advise = [&](const std::string& event, std::string_view type,
                           std::string_view consumer) {
-    publish_advisory(context_, host->account(), event, type, [&](JsonWriter& json) {
+    publish_group_advisory(context_, host->account(), event, type, [&](JsonWriter& json) {
       json.text("stream", stream);
       json.text_if_set("consumer", consumer);
       write_replicas(json, context_, host->log().group());

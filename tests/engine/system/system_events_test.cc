@@ -49,6 +49,19 @@ TEST(SystemEvents, a_refused_login_is_an_error_of_the_server_and_an_end_in_the_g
   EXPECT_TRUE(has(told, "\"reason\":\"Authentication Failure\"}")) << told;
 }
 
+TEST(SystemEvents, a_user_beyond_the_accounts_limit_ends_in_that_account) {
+  Options options = system_options();
+  options.accounts.front().limits.connections_max = 1;
+  SystemStage stage(options);
+  const int system = stage.login("SYS");
+  stage.login("A");
+  stage.harness.send(system, "SUB $SYS.ACCOUNT.*.DISCONNECT 1\r\n");
+  stage.harness.send(stage.harness.open(), "CONNECT {\"user\":\"A\",\"pass\":\"p\"}\r\n");
+  const std::string told = stage.harness.take(system);
+  EXPECT_EQ(subjects(told), (std::vector<std::string>{"$SYS.ACCOUNT.A.DISCONNECT"}));
+  EXPECT_TRUE(has(told, R"("reason":"Maximum Account Connections Exceeded")")) << told;
+}
+
 TEST(SystemEvents, a_connection_that_never_logged_in_ends_in_the_global_account) {
   SystemStage stage;
   const int system = stage.login("SYS");

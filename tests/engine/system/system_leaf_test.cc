@@ -44,9 +44,9 @@ const std::vector<std::string> numbers = {"$SYS.SERVER.ACCOUNT.A.CONNS",
 
 }  // namespace
 
-TEST_F(LeafEvents, one_that_joins_changes_the_numbers_of_its_account_and_is_no_connect_event) {
+TEST_F(LeafEvents, one_that_joins_changes_the_numbers_of_its_account_and_is_a_connect_event) {
   join("p");
-  EXPECT_EQ(told(), numbers);
+  EXPECT_EQ(told(), (std::vector<std::string>{numbers[0], numbers[1], "$SYS.ACCOUNT.A.CONNECT"}));
   EXPECT_TRUE(has(text, "\"conns\":0,\"leafnodes\":1,\"total_conns\":1")) << text;
 }
 
