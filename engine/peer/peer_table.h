@@ -132,8 +132,6 @@ class PeerTable {
   bool is_lasting(const RouteSession& session) const;
   bool is_given_up(const Seed& seed) const;
   void retry_refused(std::uint32_t seed);
-  bool leads_to_member(std::uint32_t seed) const;
-  void remove_routes();
   // Null: the name does not lead to exactly one server.
   const Target* only_server_of(std::uint32_t seed) const;
   Target* target_of(DialTicket dial);

@@ -28,13 +28,6 @@ bool is_same_place(const Address& a, const Address& b) {
   return a.bytes == b.bytes && a.port == b.port && a.is_v6 == b.is_v6;
 }
 
-bool has_route(const ClusterOptions& cluster, const RemoteUrl& wanted) {
-  return std::ranges::any_of(cluster.routes, [&wanted](const RemoteUrl& each) {
-    return each.host == wanted.host && each.port == wanted.port &&
-           each.username == wanted.username && each.password == wanted.password;
-  });
-}
-
 }  // namespace
 
 void PeerTable::start() {
@@ -64,9 +57,23 @@ void PeerTable::stop() {
 
 void PeerTable::on_options(const Options& before) {
   const ClusterOptions& cluster = step_.options->cluster;
-  remove_routes();
+  const auto has = [](const std::vector<RemoteUrl>& urls, const RemoteUrl& wanted) {
+    return std::any_of(urls.begin(), urls.end(), [&wanted](const RemoteUrl& each) {
+      return each.host == wanted.host && each.port == wanted.port &&
+             each.username == wanted.username && each.password == wanted.password;
+    });
+  };
+  std::vector<std::uint32_t> gone;
+  for (const auto& [number, seed] : seeds_) {
+    if (!seed.is_learned && !has(cluster.routes, seed.url)) {
+      gone.push_back(number);
+    }
+  }
+  for (const std::uint32_t number : gone) {
+    remove_seed(number);
+  }
   for (const RemoteUrl& url : cluster.routes) {
-    if (is_started_ && !has_route(before.cluster, url)) {
+    if (is_started_ && !has(before.cluster.routes, url)) {
       resolve(add_seed(url, false));
     }
   }
@@ -74,35 +81,6 @@ void PeerTable::on_options(const Options& before) {
   if (is_started_) {
     tell_clients();
   }
-}
-
-// While a remaining route leads to the cluster, its members stay as discovered servers, as they
-// would after a restart. Nobody would announce them again, and the mesh would have a gap.
-void PeerTable::remove_routes() {
-  std::vector<std::uint32_t> gone;
-  bool stays_in_cluster = false;
-  for (const auto& [number, seed] : seeds_) {
-    if (!seed.is_learned && !has_route(step_.options->cluster, seed.url)) {
-      gone.push_back(number);
-    } else if (!seed.is_learned) {
-      stays_in_cluster = stays_in_cluster || leads_to_member(number);
-    }
-  }
-  for (const std::uint32_t number : gone) {
-    if (stays_in_cluster && leads_to_member(number)) {
-      Seed& seed = seeds_.find(number)->second;
-      seed.is_learned = true;
-      seed.last_alive = step_.now;
-    } else {
-      remove_seed(number);
-    }
-  }
-}
-
-bool PeerTable::leads_to_member(std::uint32_t seed) const {
-  return std::ranges::any_of(targets_, [this, seed](const auto& each) {
-    return each.second.seed == seed && members_.contains(each.second.server_id);
-  });
 }
 
 // What may cross a route is agreed on when it begins, and so is who may begin one: routes that
@@ -147,7 +125,7 @@ std::uint32_t PeerTable::add_seed(const RemoteUrl& url, bool is_learned) {
   return number;
 }
 
-// Its connections go as well.
+// Its connections go as well: who reconfigures routes wants them gone.
 void PeerTable::remove_seed(std::uint32_t number) {
   const auto found = seeds_.find(number);
   ensure(found != seeds_.end(), "only a known seed is removed");

@@ -127,36 +127,17 @@ class Permissions(ClusterCase):
 
 
 class ReloadedRoutes(ClusterCase):
-    def reload(self, node, **settings):
-        mark = node.server.mark()
-        node.configure(**settings).server.signal(signal.SIGHUP)
-        node.server.wait_for("Reloaded server configuration", after=mark)
-
-    def assert_mesh_works(self, nodes):
-        self.wait_mesh(nodes)
-        clients = self.clients(nodes)
-        self.assert_bus_works(clients[1], clients[0], clients[2])
-
     def test_discovered_servers_use_the_new_password(self):
         nodes = self.mesh(3)
         seed = nodes[0].url.replace("//", "//route:new@")
         for node in nodes:
-            self.reload(node, routes=[seed], cluster="authorization { user: route, password: new }")
-        self.assert_mesh_works(nodes)
-
-    def test_one_seed_keeps_the_mesh_and_no_seed_ends_it(self):
-        nodes = [self.node() for _ in range(3)]
-        if not all(node.is_rubus for node in nodes):
-            self.skipTest("nats-server leaves a gap in the mesh unless the seed reloads too")
-        for node in nodes:
-            node.configure(routes=[each.url for each in nodes]).start()
+            mark = node.server.mark()
+            node.configure(routes=[seed], cluster="authorization { user: route, password: new }")
+            node.server.signal(signal.SIGHUP)
+            node.server.wait_for("Reloaded server configuration", after=mark)
         self.wait_mesh(nodes)
-        for node in nodes[1:]:
-            self.reload(node, routes=[nodes[0].url])
-        self.assert_mesh_works(nodes)
-        pair = self.mesh(2)
-        self.reload(pair[1])
-        self.wait_left_out(pair[0])
+        clients = self.clients(nodes)
+        self.assert_bus_works(clients[1], clients[0], clients[2])
 
 
 class Discovery(ClusterCase):
