@@ -5,14 +5,17 @@
 #include <utility>
 
 #include "engine/accounts/account_imports.h"
+#include "engine/accounts/request_info.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/mqtt_state/live_copy.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/routing/subscription_record.h"
 #include "engine/text/address_text.h"
 #include "engine/text/quoted.h"
 #include "engine/tracer.h"
+#include "engine/wire/header_edit.h"
 
 namespace rubus {
 
@@ -20,6 +23,11 @@ namespace {
 
 // More members than anybody has; a greater weight would outweigh all others for nothing.
 constexpr std::uint32_t weight_max = 1'000'000;
+
+bool names_api_client(const PublishCommand& publish) {
+  return !api_operation_of(publish.subject).empty() &&
+         !read_request_info(publish.body.substr(0, publish.header_size)).account.empty();
+}
 
 // What a joined server may say at once. It has measured its clients itself: a line of many queues
 // or a payload that was legal there must not cost the link. Memory grows with what comes, not
@@ -365,6 +373,11 @@ void PeerLink::on_message(const PeerMessage& message) {
     on_marked_message(message);
     return;
   }
+  if (kind_ == ConnectionKind::leaf && publish.has_headers && names_api_client(publish))
+      [[unlikely]] {
+    on_request_with_client(message);
+    return;
+  }
   ++wire.traffic.in_messages;
   wire.traffic.in_bytes += publish.total_size;
   ++totals_.in_messages;
@@ -434,6 +447,18 @@ bool PeerLink::on_leader_line(std::string_view text) {
 void PeerLink::on_marked_message(PeerMessage message) {
   RewrittenPublish rewritten(message.message);
   mqtt_state::cancel_stored_mark(context_.step.pool, rewritten);
+  message.message = rewritten.command();
+  on_message(message);
+}
+
+// The audit believes the header of a request that comes over a route, but a leaf node's accounts
+// are not this cluster's. The header itself stays, because it shows that the request was imported.
+void PeerLink::on_request_with_client(PeerMessage message) {
+  RewrittenPublish rewritten(message.message);
+  RequestInfo anonymous;
+  anonymous.reply = read_request_info(rewritten.headers()).reply;
+  rewritten.set_headers(context_.step.pool, set_header(without_request_info(rewritten.headers()),
+                                                       request_info_header, anonymous.json()));
   message.message = rewritten.command();
   on_message(message);
 }

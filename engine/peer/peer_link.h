@@ -260,6 +260,7 @@ class PeerLink {
   void on_reader_control(const Account& home, const PeerMessage& message);
   void renew_detours() const;
   [[gnu::noinline]] void on_marked_message(PeerMessage message);
+  [[gnu::noinline]] void on_request_with_client(PeerMessage message);
   [[gnu::noinline]] void send_origin(const PublishCommand& publish, const MessageSource& source);
   [[gnu::noinline]] void send_path(const MessageSource& source);
   void send_scope(LeaderScope scope);
