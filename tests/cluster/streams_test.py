@@ -36,6 +36,13 @@ class StreamCase(ClusterCase):
         self.ask(nodes[0].connect(), "INFO", until=lambda answer: "error" not in answer)
         return nodes
 
+    def feature_level(self, node):
+        return node.server.get_json("/jsz").get("meta_cluster", {}).get("feature_level", 0)
+
+    def wait_feature_level(self, nodes, above=0):
+        sp.wait_until(lambda: all(self.feature_level(node) > above for node in nodes),
+                      "every server to commit the feature level", 60)
+
     def request(self, client, subject, payload="", headers=None, wait_s=2.0):
         """The payload of the answer, or None: nobody answered in time, or nobody listens."""
         inbox = f"_INBOX.{sp.random.getrandbits(48):x}"
@@ -391,6 +398,7 @@ class Streams(StreamCase):
 class Refusals(StreamCase):
     def test_a_node_with_a_damaged_entry_gets_it_back_and_says_so(self):
         nodes = self.stream_mesh()
+        self.wait_feature_level(nodes)  # its checkpoint must not cover the stream's creation
         client = nodes[0].connect()
         self.create(client)
         leader = self.leader(client)

@@ -73,10 +73,3 @@ class UpgradeCase(streams_test.StreamCase):
             return False
         sp.wait_until(leads, f"{node.name} to lead {stream}", 60)
         return client
-
-    def feature_level(self, node):
-        return node.server.get_json("/jsz").get("meta_cluster", {}).get("feature_level", 0)
-
-    def wait_feature_level(self, nodes, above=0):
-        sp.wait_until(lambda: all(self.feature_level(node) > above for node in nodes),
-                      "every server to commit the feature level", 60)
