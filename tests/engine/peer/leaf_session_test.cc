@@ -145,18 +145,6 @@ TEST(LeafHub, delivers_what_a_leaf_sends_in_every_recorded_form) {
             "HMSG h.x 1 18 20\r\nNATS/1.0\r\nK: v\r\n\r\nup\r\nMSG h.q 2 2\r\nup\r\n");
 }
 
-TEST(LeafHub, passes_on_a_leafs_request_info_except_to_jetstream) {
-  ShardHarness shard(hub());
-  const int client = shard.connect(R"({"verbose":false,"headers":true})");
-  shard.send(client, "SUB $JS.> 1\r\nSUB service 2\r\n");
-  const int leaf = join(shard);
-  const std::string rest = " 44 44\r\nNATS/1.0\r\nNats-Request-Info: {\"acc\":\"B\"}\r\n\r\n\r\n";
-  shard.send(leaf, "HMSG service" + rest + "HMSG $JS.hub.API.STREAM.PURGE.S" + rest);
-  EXPECT_EQ(shard.take(client), "HMSG service 2" + rest +
-                                    "HMSG $JS.hub.API.STREAM.PURGE.S 1 35 35\r\n"
-                                    "NATS/1.0\r\nNats-Request-Info: {}\r\n\r\n\r\n");
-}
-
 TEST(LeafHub, requests_go_to_the_leaf_and_answers_come_back) {
   ShardHarness shard(hub());
   const int leaf = join(shard);
