@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/host/stream_table.h"
 #include "engine/routing/pattern_set.h"
 
 namespace rubus {
