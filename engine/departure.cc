@@ -208,7 +208,7 @@ void Departure::announce_shutdown() {
 
 void Departure::close_peers() {
   jetstream_.refuse_long_gets();  // that began while the last clients were leaving
-  peer_table_.stop();
+  peer_table_.dialer().stop();
   leaf_table_.stop();
   connections_.for_each_peer([](auto& peer) {
     if (leaves_with_clients(peer.link())) {
@@ -236,7 +236,7 @@ void Departure::finish() {
   }
   is_finished_ = true;
   context_.output->finished = true;
-  peer_table_.stop();
+  peer_table_.dialer().stop();
   leaf_table_.stop();
 }
 

@@ -276,7 +276,7 @@ void Engine::fire_timers() {
     } else if (due.connection.slot == no_connection_slot && MemberTable::owns(due)) {
       member_table_.on_timer();
     } else if (due.connection.slot == no_connection_slot) {
-      peer_table_.on_timer(due);
+      peer_table_.dialer().on_timer(due);
     } else {
       connections_.with(
           due.connection, [&due](ClientConnection& session) { session.on_timer(due); },
@@ -493,8 +493,8 @@ void Engine::on(const ShutdownRequested& /*requested*/) { departure_.begin(); }
 void Engine::on(const HostResolved& resolved) {
   if (LeafTable::owns(resolved.ticket)) {
     leaf_table_.on_resolved(resolved);
-  } else if (peer_table_.owns(resolved.ticket)) {
-    peer_table_.on_resolved(resolved.ticket, *resolved.found);
+  } else if (peer_table_.dialer().owns(resolved.ticket)) {
+    peer_table_.dialer().on_resolved(resolved.ticket, *resolved.found);
     member_links_.reconsider();
   }
 }
@@ -504,8 +504,8 @@ void Engine::on(const DialFailed& failed) {
     leaf_table_.on_dial_failed(failed);
   } else if (MemberTable::owns(failed.ticket)) {
     member_table_.on_dial_failed(failed.ticket);
-  } else if (peer_table_.owns(failed.ticket)) {
-    peer_table_.on_dial_failed(failed.ticket, failed.trouble->text);
+  } else if (peer_table_.dialer().owns(failed.ticket)) {
+    peer_table_.dialer().on_dial_failed(failed.ticket, failed.trouble->text);
   }
 }
 

@@ -160,7 +160,7 @@ PeerRecords MonitorDesk::peer_records(SubscriptionRoom* routes, SubscriptionRoom
   found.leafs = connections_.leaf_records(leafs);
   found.connect_urls = context_.connect_urls;
   found.neighbours = routes_.neighbours();
-  found.dialing_since = routes_.dialing_since();
+  found.dialing_since = routes_.dialer().started_at();
   return found;
 }
 

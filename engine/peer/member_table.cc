@@ -71,7 +71,7 @@ void MemberTable::dial(const RouteSession& route, Attempt& attempt) {
   }
   attempt.pending = DialTicket{mark | (++dials_made_ & (mark - 1))};
   step_.output->dials.push_back(
-      routes_.dial_beside(route.dial(), attempt.pending, attempt.redial.begin(step_.now)));
+      routes_.dialer().dial_beside(route.dial(), attempt.pending, attempt.redial.begin(step_.now)));
 }
 
 void MemberTable::arm(Instant at) {

@@ -16,11 +16,82 @@ namespace {
 // Two servers that dial each other do so within this time of each other.
 constexpr Duration dialing_in_step = seconds(2);
 
+bool is_same(const std::optional<SubjectFilter>& a, const std::optional<SubjectFilter>& b) {
+  return a.has_value() == b.has_value() &&
+         (!a.has_value() || (a->allow == b->allow && a->deny == b->deny));
+}
+
 }  // namespace
 
 PeerTable::PeerTable(StepContext& step)
     : step_(step), is_name_dynamic_(step.options->cluster.is_name_dynamic) {
   step.cluster_name = step.options->cluster.name;
+}
+
+void PeerTable::start() {
+  if (!dialer_.is_started() && step_.options->cluster.enabled) {
+    tell_clients();
+    dialer_.start();
+  }
+}
+
+void PeerTable::on_options(const Options& before) {
+  dialer_.on_options(before);
+  close_outdated(before.cluster);
+  if (dialer_.is_started()) {
+    tell_clients();
+  }
+}
+
+// What may cross a route is agreed on when it begins, and so is who may begin one: routes that
+// began by other rules begin again.
+void PeerTable::close_outdated(const ClusterOptions& before) {
+  const ClusterOptions& cluster = step_.options->cluster;
+  const bool is_filter_new = !is_same(before.import_filter, cluster.import_filter) ||
+                             !is_same(before.export_filter, cluster.export_filter);
+  const bool is_login_new =
+      before.username != cluster.username || before.password != cluster.password;
+  std::vector<RouteSession*> outdated;
+  for (const auto& [id, session] : sessions_) {
+    if (is_filter_new || (is_login_new && !session->is_dialed())) {
+      outdated.push_back(session);
+    }
+  }
+  for (RouteSession* const session : outdated) {
+    session->close("Route Configuration Changed", true);
+  }
+}
+
+void PeerTable::on_new_accounts() {
+  std::vector<RouteSession*> deaf;
+  for (const auto& [server_id, member] : members_) {
+    member->link().on_new_accounts();
+    if (member->link().has_ignored()) {
+      deaf.push_back(member);
+    }
+  }
+  for (RouteSession* const member : deaf) {
+    member->close("Account Added", true);
+  }
+}
+
+void PeerTable::close_dialed(DialTicket dial) {
+  for (const auto& [id, session] : sessions_) {
+    if (session->dial() == dial) {
+      session->close("Route Removed", true);
+      return;
+    }
+  }
+}
+
+Neighbours PeerTable::neighbours() const {
+  // A refused server believes that it is a member until the refusal arrives, at each attempt.
+  if (std::ranges::any_of(members_,
+                          [this](const auto& member) { return is_lasting(*member.second); })) {
+    return Neighbours::met;
+  }
+  const Neighbours dialed = dialer_.neighbours();
+  return dialed == Neighbours::sought && !members_.empty() ? Neighbours::met : dialed;
 }
 
 bool PeerTable::accepts_cluster(std::string_view name, bool is_dynamic) {
@@ -50,25 +121,14 @@ bool PeerTable::accepts_cluster(std::string_view name, bool is_dynamic) {
 
 void PeerTable::on_opened(RouteSession& session) {
   sessions_.emplace(session.id(), &session);
-  if (Target* const target = target_of(session.dial()); target != nullptr) {
-    target->is_connected = true;
-  }
-}
-
-bool PeerTable::must_recognise(DialTicket dial) const {
-  const Target* const target = target_of(dial);
-  return target != nullptr && target->is_in_doubt;
+  dialer_.on_connected(session.dial());
 }
 
 bool PeerTable::recognises(DialTicket dial, const RouteInfo& info) {
-  Target* const target = target_of(dial);
-  ensure(target != nullptr, "an address in doubt has its target");
-  target->is_in_doubt = !known_.contains(info) && !members_.contains(info.server_id) &&
-                        info.server_id != step_.options->identity.server_id;
-  if (target->is_in_doubt) {
-    resolve(target->seed);  // the name may confirm the address
-  }
-  return !target->is_in_doubt;
+  const bool is_known = known_.contains(info) || members_.contains(info.server_id) ||
+                        info.server_id == step_.options->identity.server_id;
+  dialer_.settle_doubt(dial, is_known);
+  return is_known;
 }
 
 Admission PeerTable::refuse(RouteSession& session, std::string_view text) {
@@ -80,15 +140,9 @@ Admission PeerTable::refuse(RouteSession& session, std::string_view text) {
 Admission PeerTable::admit(RouteSession& session) {
   const RouteInfo& info = session.info();
   const ServerIdentity& own = step_.options->identity;
-  Target* const target = target_of(session.dial());
-  if (target != nullptr) {
-    target->server_id = info.server_id;
-  }
+  dialer_.on_answered(session.dial(), info.server_id);
   if (info.server_id == own.server_id) {
     step_.reached.mark(Reached::route_to_self);
-    if (target != nullptr) {
-      target->is_self = true;
-    }
     // Behind our INFO: the end that dialed is to learn whom it has reached.
     session.close("Duplicate Route: it leads to this server itself", true);
     return Admission::refused;
@@ -239,38 +293,13 @@ void PeerTable::on_closed(RouteSession& session) {
     }
     tell_clients();
   }
-  if (const auto dialed = dialing_.find(session.dial()); dialed != dialing_.end()) {
-    Target& target = targets_.find(dialed->second)->second;
-    target.pending = {};
-    target.is_connected = false;
-    target.has_spoken = session.heard_at() != Instant() && !target.is_in_doubt;
-    const std::uint32_t number = dialed->second;
-    dialing_.erase(dialed);
-    // Who closes soon does not want us; the dialed end is first told who it has reached.
-    const bool was_wanted = was_member && is_lasting(session);
-    // One connection too many says nothing about whether we are wanted.
-    const bool is_member_still = members_.find(server_id) != members_.end();
-    target.redial.failures = 0;
-    if (was_wanted) {
-      target.redial.refusals = 0;
-    } else if (!is_member_still) {
-      ++target.redial.refusals;
-    }
-    if (const auto seed = seeds_.find(target.seed); was_wanted && seed != seeds_.end()) {
-      seed->second.last_alive = step_.now;
-    }
-    consider(number);
-  }
-  if (was_member && is_started_) {
-    const bool was_lasting = is_lasting(session);
-    for (auto& [number, target] : targets_) {
-      if (target.server_id == server_id) {
-        target.redial.refusals = was_lasting ? 0 : target.redial.refusals;
-        if (target.pending.value == 0) {
-          dial_later(number);
-        }
-      }
-    }
+  // A server that closes a route soon has refused it.
+  const bool was_lasting = was_member && is_lasting(session);
+  dialer_.on_disconnected(session.dial(), {.server_id = server_id,
+                                           .has_spoken = session.heard_at() != Instant(),
+                                           .was_lasting = was_lasting});
+  if (was_member) {
+    dialer_.on_member_lost(server_id, was_lasting);
   }
 }
 
@@ -313,7 +342,7 @@ bool split_route_url(std::string_view text, RemoteUrl& url) {
 
 void PeerTable::on_gossip(RouteSession& from, const RouteInfo& info) {
   if (info.server_id.empty() || info.server_id == step_.options->identity.server_id ||
-      members_.find(info.server_id) != members_.end() || !is_started_) {
+      members_.find(info.server_id) != members_.end() || !dialer_.is_started()) {
     return;
   }
   RemoteUrl url;
@@ -326,32 +355,7 @@ void PeerTable::on_gossip(RouteSession& from, const RouteInfo& info) {
     url.port = static_cast<std::uint16_t>(info.port);
   }
   known_.add(info);
-  for (auto& [number, seed] : seeds_) {
-    if (seed.url.host == url.host && seed.url.port == url.port) {
-      seed.last_alive = step_.now;
-      seed.failures = 0;
-      // First all, then each: considering one may take the whole seed away.
-      std::vector<std::uint32_t> numbers;
-      for (auto& [target_number, target] : targets_) {
-        if (target.seed == number) {
-          target.redial.failures = 0;
-          numbers.push_back(target_number);
-        }
-      }
-      retry_refused(number);
-      resolve(number);  // an announced name may have a new address
-      for (const std::uint32_t target : numbers) {
-        consider(target);
-      }
-      return;
-    }
-  }
-  constexpr std::size_t learned_max = 256;
-  if (seeds_.size() >= learned_max) {
-    return;
-  }
-  step_.reached.mark(Reached::gossip_dial);
-  resolve(add_seed(url, true));
+  dialer_.on_announced(url);
 }
 
 void PeerTable::on_news(RouteSession& session) {
@@ -368,42 +372,21 @@ void PeerTable::announce_lame_duck() {
   for (const auto& [id, member] : members_) {
     member->link().send(line);
   }
-  stop();  // who leaves looks for nobody: a route lost now must not be dialed again
-}
-
-// A host can have one address of each family, and listen on only one of them.
-const PeerTable::Target* PeerTable::only_server_of(std::uint32_t seed) const {
-  const Target* only = nullptr;
-  SortedSet<bool> families;
-  for (const auto& [number, target] : targets_) {
-    if (target.seed != seed || !target.is_current) {
-      continue;
-    }
-    const bool has_answered = !target.server_id.empty();
-    if (!families.insert(target.address.is_v6).second ||
-        (has_answered && only != nullptr && only->server_id != target.server_id)) {
-      return nullptr;
-    }
-    only = has_answered ? &target : only;
-  }
-  return only;
+  dialer_.stop();  // who leaves looks for nobody: a route lost now must not be dialed again
 }
 
 std::vector<std::string> PeerTable::named_servers() const {
   SortedSet<std::string> ids{step_.options->identity.server_id};
-  for (const auto& [number, seed] : seeds_) {
-    if (seed.is_learned) {
-      continue;
-    }
-    const Target* const only = only_server_of(number);
-    if (only == nullptr) {
-      return {};
-    }
-    const auto route = members_.find(only->server_id);
+  const std::optional<std::vector<std::string>> configured = dialer_.configured_servers();
+  if (!configured.has_value()) {
+    return {};
+  }
+  for (const std::string& id : *configured) {
+    const auto route = members_.find(id);
     const bool never_joins = route != members_.end() && (route->second->info().rubus.empty() ||
                                                          route->second->info().is_core_only);
-    if (!only->is_self && !never_joins) {
-      ids.insert(only->server_id);
+    if (!never_joins) {
+      ids.insert(id);
     }
   }
   return {ids.begin(), ids.end()};
@@ -449,32 +432,6 @@ void PeerTable::tell_clients() {
     step_.leafnode_urls = std::move(leafnode_urls);
     step_.leafnode_urls_changed = true;
   }
-}
-
-RemoteUrl PeerTable::login_of(DialTicket dial) const {
-  const Target* const target = target_of(dial);
-  if (target == nullptr) {
-    return {};
-  }
-  const auto seed = seeds_.find(target->seed);
-  if (seed == seeds_.end()) {
-    return {};
-  }
-  RemoteUrl url = seed->second.url;
-  if (seed->second.is_learned) {
-    url.username = step_.options->cluster.username;
-    url.password = step_.options->cluster.password;
-  }
-  return url;
-}
-
-bool PeerTable::is_configured(DialTicket dial) const {
-  const Target* const target = target_of(dial);
-  if (target == nullptr) {
-    return false;
-  }
-  const auto seed = seeds_.find(target->seed);
-  return seed != seeds_.end() && !seed->second.is_learned;
 }
 
 }  // namespace rubus

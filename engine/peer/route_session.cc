@@ -37,7 +37,8 @@ void RouteSession::open() {
   const ClusterOptions& cluster = context_.step.options->cluster;
   link_.log(LogLevel::info, "Route connection created");
   const bool is_link = MemberTable::owns(dial_);
-  if (is_link ? members_.route_beside(dial_) == nullptr : is_dialed() && !table_.owns(dial_)) {
+  if (is_link ? members_.route_beside(dial_) == nullptr
+              : is_dialed() && !table_.dialer().owns(dial_)) {
     close("the route was removed while it was dialed", false);
     return;
   }
@@ -54,7 +55,7 @@ void RouteSession::begin() {
   link_.wire.arm(TimerKind::authentication, context_.step.options->cluster.authentication_timeout);
   if (is_dialed()) {
     phase_ = Phase::awaiting_info;
-    if (!MemberTable::owns(dial_) && !table_.must_recognise(dial_)) {
+    if (!MemberTable::owns(dial_) && !table_.dialer().is_in_doubt(dial_)) {
       link_.send(build_route_connect(own_connect()));
       send_info();
     }
@@ -414,7 +415,7 @@ RouteRecord RouteSession::record(SubscriptionRoom* room) const {
   shown.remote_id = info_.server_id;
   shown.remote_name = info_.server_name;
   shown.did_solicit = is_dialed();
-  shown.is_configured = table_.is_configured(dial_);
+  shown.is_configured = table_.dialer().is_configured(dial_);
   shown.import_filter = info_.import_filter;
   shown.export_filter = info_.export_filter;
   return shown;

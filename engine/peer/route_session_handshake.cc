@@ -27,7 +27,7 @@ void RouteSession::send_info() {
 
 RouteConnect RouteSession::own_connect() const {
   const RouteSession* const beside = members_.route_beside(dial_);
-  const RemoteUrl login = table_.login_of(beside == nullptr ? dial_ : beside->dial());
+  const RemoteUrl login = table_.dialer().login_of(beside == nullptr ? dial_ : beside->dial());
   RouteConnect connect;
   connect.username = login.username;
   connect.password = login.password;
@@ -179,7 +179,7 @@ void RouteSession::on_info(std::string_view json) {
 }
 
 void RouteSession::on_first_info(RouteInfo info) {
-  if (table_.must_recognise(dial_)) {
+  if (table_.dialer().is_in_doubt(dial_)) {
     if (!table_.recognises(dial_, info)) {
       close("the unknown server " + in_quotes(info.server_name) +
                 " answers at a former address of a peer",

@@ -129,7 +129,7 @@ void MemberStage::obey(MemberServer& server) {
     later([this, &server, ticket = wish.ticket] {
       HostAddresses found;
       found.addresses.resize(1);
-      step(server, [&] { server.routes.on_resolved(ticket, found); });
+      step(server, [&] { server.routes.dialer().on_resolved(ticket, found); });
     });
   }
   for (const Job& job : output.jobs) {
@@ -157,7 +157,7 @@ void MemberStage::dial(MemberServer& server, const DialPeer& wish) {
       if (MemberTable::owns(wish.ticket)) {
         server.table.on_dial_failed(wish.ticket);
       } else {
-        server.routes.on_dial_failed(wish.ticket, "connection refused");
+        server.routes.dialer().on_dial_failed(wish.ticket, "connection refused");
       }
     });
     return;
@@ -291,7 +291,7 @@ void MemberStage::advance(Duration length) {
       } else if (MemberTable::owns(due)) {
         first->table.on_timer();
       } else {
-        first->routes.on_timer(due);
+        first->routes.dialer().on_timer(due);
       }
     });
     settle();

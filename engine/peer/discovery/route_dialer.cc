@@ -1,12 +1,11 @@
-// Whom to dial, and when.
+#include "engine/peer/discovery/route_dialer.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/peer/certificate_name.h"
-#include "engine/peer/peer_table.h"
-#include "engine/peer/route_session.h"
 #include "engine/text/address_text.h"
 
 namespace rubus {
@@ -19,30 +18,21 @@ constexpr Duration learned_time = seconds(600);
 // The first failure of a row is worth a line, then one in so many.
 constexpr std::uint32_t failures_per_line = 120;
 
-bool is_same(const std::optional<SubjectFilter>& a, const std::optional<SubjectFilter>& b) {
-  return a.has_value() == b.has_value() &&
-         (!a.has_value() || (a->allow == b->allow && a->deny == b->deny));
-}
-
 bool is_same_place(const Address& a, const Address& b) {
   return a.bytes == b.bytes && a.port == b.port && a.is_v6 == b.is_v6;
 }
 
 }  // namespace
 
-void PeerTable::start() {
-  if (is_started_ || !step_.options->cluster.enabled) {
-    return;
-  }
+void RouteDialer::start() {
   is_started_ = true;
   started_at_ = step_.now;
-  tell_clients();
   for (const RemoteUrl& url : step_.options->cluster.routes) {
     resolve(add_seed(url, false));
   }
 }
 
-void PeerTable::stop() {
+void RouteDialer::stop() {
   is_started_ = false;
   for (auto& [number, seed] : seeds_) {
     if (seed.timer != Instant::never()) {
@@ -55,7 +45,7 @@ void PeerTable::stop() {
   }
 }
 
-void PeerTable::on_options(const Options& before) {
+void RouteDialer::on_options(const Options& before) {
   const ClusterOptions& cluster = step_.options->cluster;
   const auto has = [](const std::vector<RemoteUrl>& urls, const RemoteUrl& wanted) {
     return std::any_of(urls.begin(), urls.end(), [&wanted](const RemoteUrl& each) {
@@ -77,45 +67,9 @@ void PeerTable::on_options(const Options& before) {
       resolve(add_seed(url, false));
     }
   }
-  close_outdated(before.cluster);
-  if (is_started_) {
-    tell_clients();
-  }
 }
 
-// What may cross a route is agreed on when it begins, and so is who may begin one: routes that
-// began by other rules begin again.
-void PeerTable::close_outdated(const ClusterOptions& before) {
-  const ClusterOptions& cluster = step_.options->cluster;
-  const bool is_filter_new = !is_same(before.import_filter, cluster.import_filter) ||
-                             !is_same(before.export_filter, cluster.export_filter);
-  const bool is_login_new =
-      before.username != cluster.username || before.password != cluster.password;
-  std::vector<RouteSession*> outdated;
-  for (const auto& [id, session] : sessions_) {
-    if (is_filter_new || (is_login_new && !session->is_dialed())) {
-      outdated.push_back(session);
-    }
-  }
-  for (RouteSession* const session : outdated) {
-    session->close("Route Configuration Changed", true);
-  }
-}
-
-void PeerTable::on_new_accounts() {
-  std::vector<RouteSession*> deaf;
-  for (const auto& [server_id, member] : members_) {
-    member->link().on_new_accounts();
-    if (member->link().has_ignored()) {
-      deaf.push_back(member);
-    }
-  }
-  for (RouteSession* const member : deaf) {
-    member->close("Account Added", true);
-  }
-}
-
-std::uint32_t PeerTable::add_seed(const RemoteUrl& url, bool is_learned) {
+std::uint32_t RouteDialer::add_seed(const RemoteUrl& url, bool is_learned) {
   const std::uint32_t number = ++numbers_made_;
   Seed seed;
   seed.url = url;
@@ -125,8 +79,8 @@ std::uint32_t PeerTable::add_seed(const RemoteUrl& url, bool is_learned) {
   return number;
 }
 
-// Its connections go as well: who reconfigures routes wants them gone.
-void PeerTable::remove_seed(std::uint32_t number) {
+// Its connections close too, so that a reload can detach a server.
+void RouteDialer::remove_seed(std::uint32_t number) {
   const auto found = seeds_.find(number);
   ensure(found != seeds_.end(), "only a known seed is removed");
   if (found->second.timer != Instant::never()) {
@@ -150,14 +104,14 @@ void PeerTable::remove_seed(std::uint32_t number) {
   }
 }
 
-bool PeerTable::has_target(std::uint32_t seed) const {
+bool RouteDialer::has_target(std::uint32_t seed) const {
   return std::any_of(targets_.begin(), targets_.end(),
                      [seed](const auto& target) { return target.second.seed == seed; });
 }
 
 // All its addresses belong to other names. One that gossip told is not needed; a configured one is
 // asked again, in case it comes to lead elsewhere.
-void PeerTable::settle_without_target(std::uint32_t number) {
+void RouteDialer::settle_without_target(std::uint32_t number) {
   const auto seed = seeds_.find(number);
   if (seed == seeds_.end() || has_target(number)) {
     return;
@@ -169,7 +123,7 @@ void PeerTable::settle_without_target(std::uint32_t number) {
   }
 }
 
-void PeerTable::drop_target(std::uint32_t number) {
+void RouteDialer::drop_target(std::uint32_t number) {
   const auto found = targets_.find(number);
   ensure(found != targets_.end(), "only a known target is dropped");
   disarm(found->second, number);
@@ -179,17 +133,12 @@ void PeerTable::drop_target(std::uint32_t number) {
     return;
   }
   dialing_.erase(dial);
-  for (const auto& [id, session] : sessions_) {
-    if (session->dial() == dial) {
-      session->close("Route Removed", true);
-      return;
-    }
-  }
+  routes_.close_dialed(dial);
 }
 
 // ---- names --------------------------------------------------------------------------------------
 
-void PeerTable::resolve(std::uint32_t number) {
+void RouteDialer::resolve(std::uint32_t number) {
   const auto found = seeds_.find(number);
   if (found == seeds_.end() || found->second.is_resolving || !is_started_) {
     return;
@@ -200,7 +149,7 @@ void PeerTable::resolve(std::uint32_t number) {
   step_.output->resolves.push_back({ticket, found->second.url.host});
 }
 
-void PeerTable::resolve_later(std::uint32_t number, Duration delay) {
+void RouteDialer::resolve_later(std::uint32_t number, Duration delay) {
   const auto found = seeds_.find(number);
   if (found == seeds_.end() || found->second.is_resolving || !is_started_ ||
       found->second.timer != Instant::never()) {
@@ -210,7 +159,7 @@ void PeerTable::resolve_later(std::uint32_t number, Duration delay) {
   step_.timers.arm({found->second.timer, {no_connection_slot, number}, TimerKind::resolve});
 }
 
-void PeerTable::on_unresolved(std::uint32_t number, Seed& seed, const std::string& trouble) {
+void RouteDialer::on_unresolved(std::uint32_t number, Seed& seed, const std::string& trouble) {
   step_.reached.mark(Reached::resolve_failed);
   if (seed.failures++ % failures_per_line == 0) {
     step_.log(LogLevel::error, "Error trying to connect to route (attempt " +
@@ -225,7 +174,7 @@ void PeerTable::on_unresolved(std::uint32_t number, Seed& seed, const std::strin
   resolve_later(number, seed.failures > 4 ? resolve_again : Redial::delay_most);
 }
 
-void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
+void RouteDialer::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
   const auto asked = resolving_.find(ticket);
   ensure(asked != resolving_.end(), "the answer belongs to this table");
   const std::uint32_t number = asked->second;
@@ -290,7 +239,7 @@ void PeerTable::on_resolved(ResolveTicket ticket, const HostAddresses& found) {
   }
 }
 
-void PeerTable::drop_former_addresses(std::uint32_t number) {
+void RouteDialer::drop_former_addresses(std::uint32_t number) {
   std::vector<std::uint32_t> gone;
   for (const auto& [target_number, target] : targets_) {
     // An address that left the name stays while its connection stands.
@@ -303,19 +252,79 @@ void PeerTable::drop_former_addresses(std::uint32_t number) {
   }
 }
 
-// ---- addresses ----------------------------------------------------------------------------------
-
-bool PeerTable::is_satisfied(const Target& target) const {
-  return target.is_self || target.pending.value != 0 ||
-         (!target.server_id.empty() && members_.find(target.server_id) != members_.end());
+void RouteDialer::on_announced(const RemoteUrl& url) {
+  for (auto& [number, seed] : seeds_) {
+    if (seed.url.host == url.host && seed.url.port == url.port) {
+      seed.last_alive = step_.now;
+      seed.failures = 0;
+      // First all, then each: considering one may take the whole seed away.
+      std::vector<std::uint32_t> numbers;
+      for (auto& [target_number, target] : targets_) {
+        if (target.seed == number) {
+          target.redial.failures = 0;
+          numbers.push_back(target_number);
+        }
+      }
+      retry_refused(number);
+      resolve(number);  // an announced name may have a new address
+      for (const std::uint32_t target : numbers) {
+        consider(target);
+      }
+      return;
+    }
+  }
+  constexpr std::size_t learned_max = 256;
+  if (seeds_.size() >= learned_max) {
+    return;
+  }
+  step_.reached.mark(Reached::gossip_dial);
+  resolve(add_seed(url, true));
 }
 
-Neighbours PeerTable::neighbours() const {
-  // Who is turned away believes to belong until it hears so, at each try.
-  const bool has_lasting =
-      std::any_of(members_.begin(), members_.end(),
-                  [this](const auto& member) { return is_lasting(*member.second); });
-  if (has_lasting || !is_started_) {
+// A host can have one address of each family, and listen on only one of them.
+const RouteDialer::Target* RouteDialer::only_server_of(std::uint32_t seed) const {
+  const Target* only = nullptr;
+  SortedSet<bool> families;
+  for (const auto& [number, target] : targets_) {
+    if (target.seed != seed || !target.is_current) {
+      continue;
+    }
+    const bool has_answered = !target.server_id.empty();
+    if (!families.insert(target.address.is_v6).second ||
+        (has_answered && only != nullptr && only->server_id != target.server_id)) {
+      return nullptr;
+    }
+    only = has_answered ? &target : only;
+  }
+  return only;
+}
+
+std::optional<std::vector<std::string>> RouteDialer::configured_servers() const {
+  std::vector<std::string> ids;
+  for (const auto& [number, seed] : seeds_) {
+    if (seed.is_learned) {
+      continue;
+    }
+    const Target* const only = only_server_of(number);
+    if (only == nullptr) {
+      return std::nullopt;
+    }
+    if (!only->is_self) {
+      ids.push_back(only->server_id);
+    }
+  }
+  return ids;
+}
+
+// ---- addresses ----------------------------------------------------------------------------------
+
+bool RouteDialer::is_satisfied(const Target& target) const {
+  return target.is_self || target.pending.value != 0 ||
+         (!target.server_id.empty() && routes_.is_member(target.server_id));
+}
+
+Neighbours RouteDialer::neighbours() const {
+  if (!is_started_) {
     return Neighbours::met;
   }
   bool seeks = false;
@@ -331,10 +340,10 @@ Neighbours PeerTable::neighbours() const {
   for (const auto& [number, seed] : seeds_) {
     seeks = seeks || !has_target(number);
   }
-  return seeks && members_.empty() ? Neighbours::sought : Neighbours::met;
+  return seeks ? Neighbours::sought : Neighbours::met;
 }
 
-bool PeerTable::is_given_up(const Seed& seed) const {
+bool RouteDialer::is_given_up(const Seed& seed) const {
   if (!seed.is_learned) {
     return false;
   }
@@ -349,7 +358,7 @@ bool PeerTable::is_given_up(const Seed& seed) const {
 }
 
 // A server that was refused as unknown need not wait for the backoff.
-void PeerTable::retry_refused(std::uint32_t seed) {
+void RouteDialer::retry_refused(std::uint32_t seed) {
   for (auto& [number, target] : targets_) {
     if (target.seed == seed && target.is_in_doubt && target.pending.value == 0) {
       target.is_in_doubt = false;
@@ -361,7 +370,7 @@ void PeerTable::retry_refused(std::uint32_t seed) {
 }
 
 // Dials now what was never dialed, later what failed or was lost.
-void PeerTable::consider(std::uint32_t number) {
+void RouteDialer::consider(std::uint32_t number) {
   const auto found = targets_.find(number);
   if (found == targets_.end() || !is_started_ || is_satisfied(found->second)) {
     return;
@@ -374,14 +383,14 @@ void PeerTable::consider(std::uint32_t number) {
   }
 }
 
-void PeerTable::disarm(Target& target, std::uint32_t number) {
+void RouteDialer::disarm(Target& target, std::uint32_t number) {
   if (target.timer != Instant::never()) {
     step_.timers.disarm({target.timer, {no_connection_slot, number}, TimerKind::redial});
     target.timer = Instant::never();
   }
 }
 
-void PeerTable::dial_later(std::uint32_t number) {
+void RouteDialer::dial_later(std::uint32_t number) {
   const auto found = targets_.find(number);
   if (found == targets_.end() || !is_started_ || found->second.timer != Instant::never()) {
     return;
@@ -390,7 +399,7 @@ void PeerTable::dial_later(std::uint32_t number) {
   step_.timers.arm({found->second.timer, {no_connection_slot, number}, TimerKind::redial});
 }
 
-void PeerTable::dial(std::uint32_t number) {
+void RouteDialer::dial(std::uint32_t number) {
   Target& target = targets_.find(number)->second;
   const auto seed = seeds_.find(target.seed);
   ensure(seed != seeds_.end(), "a target has a seed");
@@ -405,10 +414,12 @@ void PeerTable::dial(std::uint32_t number) {
       (source.is_learned || !is_address_text(source.url.host)) && step_.now >= source.trusted_until;
   target.pending = DialTicket{++dials_made_};
   dialing_.emplace(target.pending, number);
-  step_.output->dials.push_back(wish_for(target, target.pending, target.redial.begin(step_.now)));
+  step_.output->dials.push_back(
+      dial_request(target, target.pending, target.redial.begin(step_.now)));
 }
 
-DialPeer PeerTable::wish_for(const Target& target, DialTicket ticket, Duration patience) const {
+DialPeer RouteDialer::dial_request(const Target& target, DialTicket ticket,
+                                   Duration patience) const {
   const auto seed = seeds_.find(target.seed);
   ensure(seed != seeds_.end(), "a target has a seed");
   return {ticket,
@@ -421,13 +432,13 @@ DialPeer PeerTable::wish_for(const Target& target, DialTicket ticket, Duration p
           seed->second.url.host};
 }
 
-DialPeer PeerTable::dial_beside(DialTicket dial, DialTicket ticket, Duration patience) const {
+DialPeer RouteDialer::dial_beside(DialTicket dial, DialTicket ticket, Duration patience) const {
   const Target* const target = target_of(dial);
   ensure(target != nullptr, "a connection that was dialed has its target");
-  return wish_for(*target, ticket, patience);
+  return dial_request(*target, ticket, patience);
 }
 
-void PeerTable::on_dial_failed(DialTicket ticket, std::string_view trouble) {
+void RouteDialer::on_dial_failed(DialTicket ticket, std::string_view trouble) {
   step_.reached.mark(Reached::dial_failed);
   const auto dialed = dialing_.find(ticket);
   ensure(dialed != dialing_.end(), "the answer belongs to this table");
@@ -452,7 +463,7 @@ void PeerTable::on_dial_failed(DialTicket ticket, std::string_view trouble) {
   consider(number);
 }
 
-void PeerTable::on_timer(const Timer& timer) {
+void RouteDialer::on_timer(const Timer& timer) {
   const std::uint32_t number = timer.connection.generation;
   if (timer.kind == TimerKind::resolve) {
     if (const auto seed = seeds_.find(number); seed != seeds_.end()) {
@@ -475,12 +486,104 @@ void PeerTable::on_timer(const Timer& timer) {
   }
 }
 
-PeerTable::Target* PeerTable::target_of(DialTicket dial) {
+// ---- connections --------------------------------------------------------------------------------
+
+void RouteDialer::on_connected(DialTicket dial) {
+  if (Target* const target = target_of(dial); target != nullptr) {
+    target->is_connected = true;
+  }
+}
+
+bool RouteDialer::is_in_doubt(DialTicket dial) const {
+  const Target* const target = target_of(dial);
+  return target != nullptr && target->is_in_doubt;
+}
+
+void RouteDialer::settle_doubt(DialTicket dial, bool is_known_server) {
+  Target* const target = target_of(dial);
+  ensure(target != nullptr, "an address in doubt has its target");
+  target->is_in_doubt = !is_known_server;
+  if (target->is_in_doubt) {
+    resolve(target->seed);  // the name may confirm the address
+  }
+}
+
+void RouteDialer::on_answered(DialTicket dial, const std::string& server_id) {
+  if (Target* const target = target_of(dial); target != nullptr) {
+    target->server_id = server_id;
+    target->is_self = target->is_self || server_id == step_.options->identity.server_id;
+  }
+}
+
+void RouteDialer::on_disconnected(DialTicket dial, const Ending& ending) {
+  const auto dialed = dialing_.find(dial);
+  if (dialed == dialing_.end()) {
+    return;
+  }
+  const std::uint32_t number = dialed->second;
+  dialing_.erase(dialed);
+  Target& target = targets_.find(number)->second;
+  target.pending = {};
+  target.is_connected = false;
+  target.has_spoken = ending.has_spoken && !target.is_in_doubt;
+  target.redial.failures = 0;
+  if (ending.was_lasting) {
+    target.redial.refusals = 0;
+    if (const auto seed = seeds_.find(target.seed); seed != seeds_.end()) {
+      seed->second.last_alive = step_.now;
+    }
+  } else if (!routes_.is_member(ending.server_id)) {  // a closed duplicate is no refusal
+    ++target.redial.refusals;
+  }
+  consider(number);
+}
+
+void RouteDialer::on_member_lost(const std::string& server_id, bool was_lasting) {
+  if (!is_started_) {
+    return;
+  }
+  for (auto& [number, target] : targets_) {
+    if (target.server_id == server_id) {
+      target.redial.refusals = was_lasting ? 0 : target.redial.refusals;
+      if (target.pending.value == 0) {
+        dial_later(number);
+      }
+    }
+  }
+}
+
+RemoteUrl RouteDialer::login_of(DialTicket dial) const {
+  const Target* const target = target_of(dial);
+  if (target == nullptr) {
+    return {};
+  }
+  const auto seed = seeds_.find(target->seed);
+  if (seed == seeds_.end()) {
+    return {};
+  }
+  RemoteUrl url = seed->second.url;
+  if (seed->second.is_learned) {
+    url.username = step_.options->cluster.username;
+    url.password = step_.options->cluster.password;
+  }
+  return url;
+}
+
+bool RouteDialer::is_configured(DialTicket dial) const {
+  const Target* const target = target_of(dial);
+  if (target == nullptr) {
+    return false;
+  }
+  const auto seed = seeds_.find(target->seed);
+  return seed != seeds_.end() && !seed->second.is_learned;
+}
+
+RouteDialer::Target* RouteDialer::target_of(DialTicket dial) {
   const auto found = dialing_.find(dial);
   return found == dialing_.end() ? nullptr : &targets_.find(found->second)->second;
 }
 
-const PeerTable::Target* PeerTable::target_of(DialTicket dial) const {
+const RouteDialer::Target* RouteDialer::target_of(DialTicket dial) const {
   const auto found = dialing_.find(dial);
   return found == dialing_.end() ? nullptr : &targets_.find(found->second)->second;
 }
