@@ -40,7 +40,7 @@ void Departure::enter_lame_duck_mode() {
   is_under_way_ = true;
   context_.output->stop_listening = true;
   context_.log(LogLevel::info, "Entering lame duck mode, stop accepting new clients");
-  system_.on_lame_duck();
+  system_.events().on_lame_duck();
   begin_hand_over();
   const Options& options = *context_.options;
   for (const std::string& own : options.identity.connect_urls) {
@@ -201,7 +201,7 @@ void Departure::close_links_last() {
 void Departure::announce_shutdown() {
   if (!std::exchange(has_announced_, true)) {
     jetstream_.refuse_long_gets();
-    system_.on_shutdown();
+    system_.events().on_shutdown();
     system_.flush();
   }
 }

@@ -49,7 +49,7 @@ Engine::Engine(const Options& options, std::uint64_t seed, WallTime started, Blo
   delivery_.latency = latency_.get();
   logins_.callouts.announce_refusal = [this](const ConnectionRecord& refused,
                                              std::string_view reason) {
-    system_.on_callout_refusal(refused, reason);
+    system_.events().on_callout_refusal(refused, reason);
   };
   update_accounts();
 }
@@ -309,14 +309,14 @@ void Engine::pass_news() {
   for (SessionNews& each : std::exchange(sessions_.news, {})) {
     switch (each.kind) {
       case SessionNews::Kind::connected:
-        system_.on_connect(each.connection);
+        system_.events().on_connect(each.connection);
         break;
       case SessionNews::Kind::ended:
-        system_.on_disconnect(each.connection);
+        system_.events().on_disconnect(each.connection);
         desk_.on_ended(std::move(each.connection));
         break;
       case SessionNews::Kind::counted:
-        system_.tell_account(each.account);
+        system_.events().tell_account(each.account);
         break;
     }
   }

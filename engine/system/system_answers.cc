@@ -1,8 +1,8 @@
-// Requests that wait for facts of the process, one after the other, and their documents.
+#include "engine/system/system_answers.h"
+
 #include <algorithm>
 #include <utility>
 
-#include "engine/accounts/request_info.h"
 #include "engine/accounts/service_responses.h"
 #include "engine/base/text_number.h"
 #include "engine/monitor/accountz.h"
@@ -11,8 +11,6 @@
 #include "engine/peer/peer_link.h"
 #include "engine/routing/reply_address.h"
 #include "engine/routing/subject.h"
-#include "engine/system/system_services.h"
-#include "engine/trace/trace_headers.h"
 
 namespace rubus {
 
@@ -31,15 +29,15 @@ std::string with_status_code(std::string body, std::uint16_t status) {
 }  // namespace
 
 // The flush that follows the slice publishes the answer, and begins further ones.
-void SystemServices::answer_in_slice() {
-  if (!waiting_.empty()) {
+void SystemAnswers::answer_in_slice() {
+  if (!outbox_.is_empty()) {
     answer_job_.schedule();
   } else if (may_answer()) {
     begin_answering();
   }
 }
 
-void SystemServices::count_turn(std::size_t bytes) {
+void SystemAnswers::count_turn(std::size_t bytes) {
   constexpr std::uint64_t work_per_answer = 1500;
   context_.work.charge(work_per_answer + bytes / 8);
   if (!asked_.empty()) {
@@ -47,22 +45,21 @@ void SystemServices::count_turn(std::size_t bytes) {
   }
 }
 
-// What came through an import was asked by another account, as its header tells.
-std::string SystemServices::asker_of(const PublishCommand& publish) const {
-  if (!came_through_import(publish.reply)) {
-    return account_name_;
+void SystemAnswers::log_dropped() {
+  if (dropped_ != dropped_told_) {
+    context_.log(LogLevel::warning, "System requests dropped, too many at once: " +
+                                        number_text(dropped_ - dropped_told_));
+    dropped_told_ = dropped_;
   }
-  std::string asker = read_request_info(header_block_of(publish)).account;
-  return accounts_.all().count(asker) != 0 ? asker : std::string();
 }
 
-void SystemServices::ask_later(Request request) {
+void SystemAnswers::ask_later(SystemRequest request) {
   const std::size_t size = request.size();
   const auto known = asked_.find(request.asker);
   const std::size_t before = known == asked_.end() ? 0 : known->second.bytes;
   if (before + size > asked_bytes_max ||
       (known != asked_.end() && known->second.requests.size() >= asked_max &&
-       request.asker != account_name_)) {
+       request.asker != outbox_.account_name())) {
     ++dropped_;
     return;
   }
@@ -72,15 +69,15 @@ void SystemServices::ask_later(Request request) {
   answer_job_.schedule();
 }
 
-SystemServices::Request SystemServices::next_asked() {
-  auto next = asked_.find(account_name_);
+SystemRequest SystemAnswers::next_asked() {
+  auto next = asked_.find(outbox_.account_name());
   if (next == asked_.end()) {
     next = asked_.upper_bound(last_served_);
     next = next == asked_.end() ? asked_.begin() : next;
     last_served_ = next->first;
   }
   AskedLine& line = next->second;
-  Request request = std::move(line.requests.front());
+  SystemRequest request = std::move(line.requests.front());
   line.requests.pop_front();
   line.bytes -= request.size();
   if (line.requests.empty()) {
@@ -89,44 +86,9 @@ SystemServices::Request SystemServices::next_asked() {
   return request;
 }
 
-// What comes while the configuration is being read may mean a later one: it is read once more.
-void SystemServices::ask_reload(Request request) {
-  if (reloading_.size() + reload_next_.size() >= reloads_max) {
-    ++dropped_;
-  } else if (reloading_.empty()) {
-    context_.output->reload_wanted = true;
-    reloading_.push_back(std::move(request));
-  } else {
-    reload_next_.push_back(std::move(request));
-  }
-}
-
-void SystemServices::on_reloaded(const ReloadDone& done) {
-  for (const Request& request : std::exchange(reloading_, std::exchange(reload_next_, {}))) {
-    answer(request,
-           done.trouble == nullptr ? envelope({}, {}) : refusal(500, done.trouble->text, false));
-  }
-  context_.output->reload_wanted = context_.output->reload_wanted || !reloading_.empty();
-}
-
-// "subject [queue]": in the account of who asks.
-void SystemServices::ask_count(Request request, std::string_view payload,
-                               const PublishCommand& publish) {
-  const std::size_t blank = std::min(payload.find(' '), payload.size());
-  request.options.subject = payload.substr(0, blank);
-  request.options.queue = payload.substr(std::min(blank + 1, payload.size()));
-  request.account = read_request_info(header_block_of(publish)).account;
-  if (request.account.empty()) {
-    request.account = account_name_;
-  }
-  if (!request.reply.empty()) {
-    ask_later(std::move(request));
-  }
-}
-
 // How many subscriptions of clients and leaf nodes would get a message. Behind another server one
 // wish counts as one subscription, and only for who asks here; a server that asks us asks all.
-void SystemServices::answer_count(const Request& request, const MonitorFacts& facts) {
+void SystemAnswers::answer_count(const SystemRequest& request, const MonitorFacts& facts) {
   const std::string& queue = request.options.queue;
   const bool counts_routes = request.zone == SystemZone::count_subscribers;
   const auto weight = [counts_routes](const Subscription* remote) {
@@ -163,19 +125,11 @@ void SystemServices::answer_count(const Request& request, const MonitorFacts& fa
                    : 0;
     }
   }
-  answer(request, number_text(count));
-}
-
-void SystemServices::begin_telling() {
-  telling_ = std::exchange(news_, {});
-  desk_.gather(std::make_shared<const MonitorQuestion>(), [this](const MonitorFacts& facts) {
-    const News news = std::move(*std::exchange(telling_, std::nullopt));
-    tell(news, facts);
-  });
+  outbox_.answer(request, number_text(count));
 }
 
 // What needs no facts.
-bool SystemServices::answer_at_once(const Request& request) {
+bool SystemAnswers::answer_at_once(const SystemRequest& request) {
   if (request.zone == SystemZone::idz) {
     std::string text;
     JsonWriter json(text, JsonStyle::compact);
@@ -185,9 +139,9 @@ bool SystemServices::answer_at_once(const Request& request) {
     json.text("host", identity.host);
     json.text("id", identity.server_id);
     json.end_object();
-    answer(request, std::move(text));
+    outbox_.answer(request, std::move(text));
   } else if (request.zone == SystemZone::ipqueuesz) {
-    answer(request, envelope("data", "{}"));
+    outbox_.answer(request, outbox_.envelope("data", "{}"));
   } else {
     return false;
   }
@@ -196,8 +150,8 @@ bool SystemServices::answer_at_once(const Request& request) {
 
 // Somebody would get an answer on `subject`. That of another account goes back through its import,
 // maybe through several; whoever is behind more than imports_max of them gets it unseen.
-bool SystemServices::is_heard(std::string_view account, std::string_view subject,
-                              int imports_max) const {
+bool SystemAnswers::is_heard(std::string_view account, std::string_view subject,
+                             int imports_max) const {
   Account* const home = accounts_.find(account);
   if (home == nullptr || imports_max == 0 || home->mappings.concerns(subject)) {
     return home != nullptr;
@@ -216,14 +170,14 @@ bool SystemServices::is_heard(std::string_view account, std::string_view subject
   });
 }
 
-void SystemServices::begin_answering() {
-  Request next = next_asked();
-  if (!is_heard(account_name_, read_reply_address(next.reply).subject, imports_followed)) {
+void SystemAnswers::begin_answering() {
+  SystemRequest next = next_asked();
+  if (!is_heard(outbox_.account_name(), read_reply_address(next.reply).subject, imports_followed)) {
     count_turn(0);
     return;
   }
   if (answer_at_once(next)) {
-    count_turn(waiting_.back().payload.size());
+    count_turn(outbox_.last_payload_size());
     return;
   }
   answering_ = std::move(next);
@@ -244,22 +198,22 @@ void SystemServices::begin_answering() {
   }
 }
 
-void SystemServices::on_facts(const MonitorFacts& facts) {
-  const Request request = std::move(*std::exchange(answering_, std::nullopt));
+void SystemAnswers::on_facts(const MonitorFacts& facts) {
+  const SystemRequest request = std::move(*std::exchange(answering_, std::nullopt));
   answer_asked(request, facts);
   // Nothing else waited when the request was begun; behind it there is its answer, if any.
-  count_turn(waiting_.empty() ? 0 : waiting_.back().payload.size());
+  count_turn(outbox_.last_payload_size());
 }
 
-void SystemServices::on_document(const MonitorReply& document) {
-  const Request request = std::move(*std::exchange(answering_, std::nullopt));
+void SystemAnswers::on_document(const MonitorReply& document) {
+  const SystemRequest request = std::move(*std::exchange(answering_, std::nullopt));
   answer_document(request, document);
   count_turn(document.body.size());
 }
 
-void SystemServices::answer_asked(const Request& request, const MonitorFacts& facts) {
+void SystemAnswers::answer_asked(const SystemRequest& request, const MonitorFacts& facts) {
   if (request.zone == SystemZone::statsz) {
-    answer(request, envelope("statsz", statsz(facts)));
+    outbox_.answer(request, outbox_.envelope("statsz", events_.statsz(facts)));
   } else if (request.zone == SystemZone::account_info ||
              request.zone == SystemZone::account_conns) {
     answer_account(request, facts);
@@ -268,7 +222,7 @@ void SystemServices::answer_asked(const Request& request, const MonitorFacts& fa
   }
 }
 
-void SystemServices::answer_document(const Request& request, const MonitorReply& reply) {
+void SystemAnswers::answer_document(const SystemRequest& request, const MonitorReply& reply) {
   if (request.zone == SystemZone::accstatz && reply.body.find(":[]") != std::string::npos) {
     return;  // nothing to tell: servers where the account is not in use stay silent
   }
@@ -276,15 +230,15 @@ void SystemServices::answer_document(const Request& request, const MonitorReply&
     return;
   }
   if (request.zone == SystemZone::healthz && reply.is_json) {
-    answer(request, envelope("data", with_status_code(reply.body, reply.status)));
+    outbox_.answer(request, outbox_.envelope("data", with_status_code(reply.body, reply.status)));
   } else if (reply.status != 200) {
-    answer(request, refusal(500, reply.body, true));
+    outbox_.answer(request, outbox_.refusal(500, reply.body, true));
   } else {
-    answer(request, envelope("data", reply.body));
+    outbox_.answer(request, outbox_.envelope("data", reply.body));
   }
 }
 
-void SystemServices::answer_account(const Request& request, const MonitorFacts& facts) {
+void SystemAnswers::answer_account(const SystemRequest& request, const MonitorFacts& facts) {
   const std::vector<AccountRecord> accounts = all_accounts(facts);
   const auto found = std::find_if(
       accounts.begin(), accounts.end(),
@@ -293,11 +247,12 @@ void SystemServices::answer_account(const Request& request, const MonitorFacts& 
     if (found == accounts.end() || found->connections + found->leafnodes == 0) {
       return;
     }
-    answer(request, account_event(*found));
+    outbox_.answer(request, events_.account_event(*found));
   } else if (found == accounts.end()) {
-    answer(request, refusal(500, "Account " + request.account + " does not exist", true));
+    outbox_.answer(request,
+                   outbox_.refusal(500, "Account " + request.account + " does not exist", true));
   } else {
-    answer(request, envelope("data", account_detail_text(facts, *found)));
+    outbox_.answer(request, outbox_.envelope("data", account_detail_text(facts, *found)));
   }
 }
 

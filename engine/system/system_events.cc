@@ -1,19 +1,30 @@
-// What the server tells of itself, its accounts and its clients.
+#include "engine/system/system_events.h"
+
 #include <algorithm>
+#include <iterator>
+#include <utility>
 
 #include "engine/accounts/account_exports.h"
+#include "engine/delivery.h"
 #include "engine/monitor/accstatz.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/jwt_fields.h"
 #include "engine/monitor/snapshot.h"
 #include "engine/system/server_json.h"
-#include "engine/system/system_services.h"
 #include "engine/text/address_text.h"
 #include "engine/text/go_text.h"
 
 namespace rubus {
 
 namespace {
+
+// Another server that said nothing for so long is gone (it would speak every ten seconds).
+constexpr Duration server_silence_max = seconds(35);
+constexpr Duration heartbeat_max = seconds(10);
+// Any user of the system account can invent servers.
+constexpr std::size_t servers_max = 1024;
+// Numbers of accounts are told anew with every so many heartbeats.
+constexpr std::uint32_t account_refresh = 3;
 
 void write_by_kind_if_any(JsonWriter& json, std::string_view key, std::uint64_t clients,
                           std::uint64_t routes, std::uint64_t leafs) {
@@ -49,11 +60,69 @@ std::string_view account_told(const ConnectionRecord& record) {
 
 }  // namespace
 
-std::string SystemServices::statsz_subject() const {
+void SystemEvents::start_heartbeat() {
+  context_.output->sample_process = true;
+  arm(heartbeat_);
+}
+
+void SystemEvents::arm(Duration delay) {
+  next_heartbeat_ = context_.now + delay;
+  context_.timers.arm({next_heartbeat_, {no_connection_slot, 0}, TimerKind::heartbeat});
+}
+
+void SystemEvents::on_timer(const Timer& timer) {
+  if (EarlyEvents::owns(timer)) {
+    early_events_.on_timer();
+    return;
+  }
+  for (auto at = servers_.begin(); at != servers_.end();) {
+    at = context_.now - at->second > server_silence_max ? servers_.erase(at) : std::next(at);
+  }
+  context_.output->sample_process = true;
+  tell_statsz();
+  if (heartbeat_ == heartbeat_max && ++quiet_heartbeats_ == account_refresh) {
+    quiet_heartbeats_ = 0;
+    news_.all_accounts =
+        std::any_of(accounts_.all().begin(), accounts_.all().end(),
+                    [this](const auto& each) { return are_numbers_wanted(each.first); });
+  }
+  heartbeat_ = std::min(heartbeat_ * 2, heartbeat_max);
+  arm(heartbeat_);
+}
+
+void SystemEvents::on_remote(std::string_view id, bool is_shutdown) {
+  if (id == context_.options->identity.server_id) {
+    return;
+  }
+  const auto found = servers_.find(id);
+  if (is_shutdown) {
+    if (found != servers_.end()) {
+      servers_.erase(found);
+    }
+  } else if (found != servers_.end()) {
+    found->second = context_.now;
+  } else if (servers_.size() < servers_max) {
+    servers_.emplace(std::string(id), context_.now);
+  }
+}
+
+void SystemEvents::tell_statsz() {
+  news_.statsz = news_.statsz || outbox_.is_wanted(statsz_subject());
+}
+
+void SystemEvents::begin_telling() {
+  telling_ = std::exchange(news_, {});
+  desk_.gather(std::make_shared<const MonitorQuestion>(), [this](const MonitorFacts& facts) {
+    const News news = std::move(*std::exchange(telling_, std::nullopt));
+    tell(news, facts);
+  });
+}
+
+std::string SystemEvents::statsz_subject() const {
   return "$SYS.SERVER." + context_.options->identity.server_id + ".STATSZ";
 }
 
-std::string SystemServices::statsz(const MonitorFacts& facts) {
+std::string SystemEvents::statsz(const MonitorFacts& facts) {
   const Counters counters = all_counters(facts);
   Traffic all = counters.traffic;
   all.add(counters.route_traffic);
@@ -99,26 +168,26 @@ std::string SystemServices::statsz(const MonitorFacts& facts) {
   return text;
 }
 
-std::string SystemServices::account_event(const AccountRecord& account) {
+std::string SystemEvents::account_event(const AccountRecord& account) {
   std::string text;
   JsonWriter json(text, JsonStyle::compact);
   json.begin_object({});
   write_event_head(json, context_, "account_connections", ++events_);
-  write_server(json, "server", context_, ++sequence_);
+  write_server(json, "server", context_, outbox_.next_sequence());
   write_account_numbers(json, account);
   json.end_object();
   return text;
 }
 
-std::string SystemServices::client_event(std::string_view type, const ConnectionRecord& record,
-                                         std::string_view reason) {
+std::string SystemEvents::client_event(std::string_view type, const ConnectionRecord& record,
+                                       std::string_view reason) {
   const bool is_end = record.is_closed();
   const std::string_view account = account_told(record);
   std::string text;
   JsonWriter json(text, JsonStyle::compact);
   json.begin_object({});
   write_event_head(json, context_, type, ++events_);
-  write_server(json, "server", context_, ++sequence_);
+  write_server(json, "server", context_, outbox_.next_sequence());
   json.begin_object("client");
   json.text("start", go_time_text(record.start));
   json.text_if_set("host", host_text(record.remote));
@@ -147,9 +216,9 @@ std::string SystemServices::client_event(std::string_view type, const Connection
   return text;
 }
 
-void SystemServices::tell(const News& news, const MonitorFacts& facts) {
+void SystemEvents::tell(const News& news, const MonitorFacts& facts) {
   if (news.statsz) {
-    publish(statsz_subject(), envelope("statsz", statsz(facts)));
+    outbox_.publish(statsz_subject(), outbox_.envelope("statsz", statsz(facts)));
   }
   if (news.accounts.empty() && !news.all_accounts) {
     return;
@@ -159,26 +228,27 @@ void SystemServices::tell(const News& news, const MonitorFacts& facts) {
     if (news.accounts.count(account.name) != 0 ||
         (news.all_accounts && is_in_use && are_numbers_wanted(account.name))) {
       std::string event = account_event(account);
-      publish("$SYS.SERVER.ACCOUNT." + account.name + ".CONNS", event);
-      publish("$SYS.ACCOUNT." + account.name + ".SERVER.CONNS", std::move(event));
+      outbox_.publish("$SYS.SERVER.ACCOUNT." + account.name + ".CONNS", event);
+      outbox_.publish("$SYS.ACCOUNT." + account.name + ".SERVER.CONNS", std::move(event));
     }
   }
 }
 
 // Only an export leads to a stream, whose interest is unknown until it has started.
-void SystemServices::publish_client_event(std::string subject, std::string_view type,
-                                          const ConnectionRecord& record) {
+void SystemEvents::publish_client_event(std::string subject, std::string_view type,
+                                        const ConnectionRecord& record) {
   const AccountOptions* const system =
-      early_events_.is_holding() ? find_account_options(accounts_.effective(), account_name_)
-                                 : nullptr;
+      early_events_.is_holding()
+          ? find_account_options(accounts_.effective(), outbox_.account_name())
+          : nullptr;
   if (system != nullptr && !system->stream_exports.empty()) {
     early_events_.add(std::move(subject), client_event(type, record));
-  } else if (is_wanted(subject)) {
-    publish(std::move(subject), client_event(type, record));
+  } else if (outbox_.is_wanted(subject)) {
+    outbox_.publish(std::move(subject), client_event(type, record));
   }
 }
 
-void SystemServices::on_connect(const ConnectionRecord& connection) {
+void SystemEvents::on_connect(const ConnectionRecord& connection) {
   const std::string& account = connection.account;
   tell_account(account);
   publish_client_event("$SYS.ACCOUNT." + account + ".CONNECT", "client_connect", connection);
@@ -186,7 +256,7 @@ void SystemServices::on_connect(const ConnectionRecord& connection) {
 
 // A client that has not logged in belongs to the global account, as far as is told; a leaf node to
 // none, and then its end is no event.
-void SystemServices::on_disconnect(const ConnectionRecord& closed) {
+void SystemEvents::on_disconnect(const ConnectionRecord& closed) {
   if (!closed.account.empty()) {
     tell_account(closed.account);
   }
@@ -202,12 +272,12 @@ void SystemServices::on_disconnect(const ConnectionRecord& closed) {
   publish_client_event(std::move(subject), "client_disconnect", closed);
 }
 
-void SystemServices::on_shutdown() {
+void SystemEvents::on_shutdown() {
   early_events_.release_all();
   tell_server_event("SHUTDOWN");
 }
 
-void SystemServices::on_callout_refusal(const ConnectionRecord& refused, std::string_view reason) {
+void SystemEvents::on_callout_refusal(const ConnectionRecord& refused, std::string_view reason) {
   if (Account* const account = accounts_.find(refused.account)) {
     delivery_.publish_internal(*account, OriginKind::event, "$SYS.ACCOUNT.CLIENT.AUTH.ERR",
                                client_event("client_disconnect", refused, reason));
@@ -215,31 +285,31 @@ void SystemServices::on_callout_refusal(const ConnectionRecord& refused, std::st
 }
 
 // Of the global account they are told only to who asks, as nats-server does.
-bool SystemServices::are_numbers_wanted(const std::string& account) const {
+bool SystemEvents::are_numbers_wanted(const std::string& account) const {
   return account != global_account_name &&
-         (is_wanted("$SYS.SERVER.ACCOUNT." + account + ".CONNS") ||
-          is_wanted("$SYS.ACCOUNT." + account + ".SERVER.CONNS"));
+         (outbox_.is_wanted("$SYS.SERVER.ACCOUNT." + account + ".CONNS") ||
+          outbox_.is_wanted("$SYS.ACCOUNT." + account + ".SERVER.CONNS"));
 }
 
 // The numbers are those of the whole process, so shard 0 tells them; once for all changes of the
 // present input.
-void SystemServices::tell_account(const std::string& account) {
+void SystemEvents::tell_account(const std::string& account) {
   if (context_.options->shard.index == 0 && are_numbers_wanted(account)) {
     news_.accounts.insert(account);
   }
 }
 
-void SystemServices::tell_server_event(std::string_view word) {
+void SystemEvents::tell_server_event(std::string_view word) {
   std::string subject =
       "$SYS.SERVER." + context_.options->identity.server_id + "." + std::string(word);
-  if (context_.options->shard.index != 0 || !is_wanted(subject)) {
+  if (context_.options->shard.index != 0 || !outbox_.is_wanted(subject)) {
     return;
   }
   // The server alone, without an envelope around it.
   std::string text;
   JsonWriter json(text, JsonStyle::compact);
-  write_server(json, {}, context_, ++sequence_);
-  publish(std::move(subject), std::move(text));
+  write_server(json, {}, context_, outbox_.next_sequence());
+  outbox_.publish(std::move(subject), std::move(text));
 }
 
 }  // namespace rubus

@@ -66,6 +66,21 @@ struct SystemOptions {
   std::string queue;
 };
 
+struct SystemRequest {
+  SystemZone zone = SystemZone::idz;
+  std::string subject;
+  std::string reply;
+  std::string asker;    // account; empty: one that is not known here
+  std::string account;  // named by the subject
+  SystemOptions options;
+
+  std::size_t size() const {
+    constexpr std::size_t overhead = 512;
+    return overhead + subject.size() + reply.size() + account.size() + options.query.size() +
+           options.subject.size() + options.queue.size();
+  }
+};
+
 SystemOptions read_options(const StepContext& context, SystemZone zone, std::string_view json);
 
 // Adds a parameter; the value is encoded.

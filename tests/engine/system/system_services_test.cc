@@ -311,7 +311,7 @@ TEST(SystemServices, an_account_that_asks_too_much_shuts_nobody_else_out) {
   const std::string connz = "$SYS.REQ.ACCOUNT.PING.CONNZ";
   stage.harness.stop_reading(greedy);
   for (int turn = 0; turn < 2; ++turn) {
-    stage.harness.send_only(greedy, many_requests(connz, 3 * SystemServices::asked_max));
+    stage.harness.send_only(greedy, many_requests(connz, 3 * SystemAnswers::asked_max));
     // The operator does not wait for anybody, the others take turns.
     EXPECT_EQ(answers(stage.harness.send(system, many_requests("$SYS.REQ.SERVER.PING", 5))), 5U);
     EXPECT_EQ(answers(stage.harness.send(modest, many_requests(connz, 2))), 2U);
