@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/accounts/request_info.h"
 #include "fuzz/byte_source.h"
 #include "fuzz/target.h"
 #include "tests/engine/shard_harness.h"
@@ -69,6 +70,19 @@ void check_request_info_is_gone(const std::string& seen, const std::string& payl
   }
 }
 
+// A leaf node or a route may send any text as the header's value.
+void check_request_info_is_read(std::string_view value) {
+  const auto rewritten = [](std::string_view text) {
+    return read_request_info("NATS/1.0\r\nNats-Request-Info: " + std::string(text) + "\r\n\r\n")
+        .json();
+  };
+  const std::string once = rewritten(value);
+  law(once.find_first_of("\r\n") == std::string::npos, "the header stays on one line", once, "");
+  // The first pass may replace invalid UTF-8, and the replacement has two spellings.
+  const std::string twice = rewritten(once);
+  law(rewritten(twice) == twice, "the header is read as it was written", rewritten(twice), twice);
+}
+
 }  // namespace
 
 void run_target(std::string_view input) {
@@ -77,6 +91,7 @@ void run_target(std::string_view input) {
   const std::size_t cut =
       std::max<std::size_t>(source.byte() * std::size_t{8} + 1, input.size() > 400 ? 64 : 1);
   const Message message = message_of(source);
+  check_request_info_is_read(message.body);
   test::ShardHarness shard;
   const int whole = shard.connect(R"({"verbose":false,"pedantic":false,"headers":true})");
   const int stripped = shard.connect(R"({"verbose":false,"pedantic":false})");

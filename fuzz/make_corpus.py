@@ -86,6 +86,9 @@ def header_block_seeds():
     write("header_block", "no_header", bytes([60, 0, 2]) + b"hello")
     write("header_block", "large", bytes([200, 2, 5]) + block + b"x" * 50)
     write("header_block", "status", bytes([1, 255, 0]) + b"NATS/1.0 503 No Responders\r\n\r\n")
+    info = (b'{"start":"2026-01-02T03:04:05.678Z","id":7,"acc":"A","user":"\\u00e9","rtt":1200,'
+            b'"reply":"_INBOX.a.10.ok.1.0.$FI"}')
+    write("header_block", "request_info", bytes([0, 0, 0]) + info)
     write("header_block", "no_block_at_all", bytes([3, 128, 6]) + bytes(range(256)))
 
 
