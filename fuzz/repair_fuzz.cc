@@ -149,7 +149,7 @@ void run_target(std::string_view input) {
   }
   const auto target = std::make_shared<SimDisk>(2);
   const io::StoreRepair repair =
-      io::repair_store(blocks, journal, blocking(*target, blocks), 7, "$G");
+      io::repair_store(blocks, journal, blocking(*target, blocks), 7, {});
   law(repair.error.empty(), "the new store is written", repair.error);
   StreamsStage repaired(small_store(), target);
   const MonitorReply health = repaired.shard.ask_monitor("/healthz", "");

@@ -11,6 +11,7 @@
 #include <optional>
 #include <random>
 #include <system_error>
+#include <utility>
 
 #include "engine/accounts/account.h"
 #include "engine/base/text_number.h"
@@ -29,29 +30,39 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* repair_help =
-    "Usage: rubus repair DIR [--dry-run] [--to NEW_DIR] [--account NAME]\n\n"
+    "Usage: rubus repair DIR [--dry-run] [--to NEW_DIR] [--account [STREAM=]NAME]...\n\n"
     "Rebuilds the damaged store of a stopped standalone server and lists what is lost. DIR is its\n"
     "'store_dir'. Messages keep their sequences and consumers keep their positions. The original\n"
     "files move to jetstream/damaged.N, so the volume needs space for a copy of the messages.\n\n"
     "  --dry-run       List what is lost and change nothing\n"
     "  --to NEW_DIR    Write the repaired store to this new 'store_dir' and leave DIR unchanged\n"
-    "  --account NAME  The account that gets all streams whose own account is unreadable. If they\n"
-    "                  may belong to different tenants, choose one that only operators use\n\n"
+    "  --account RECOVERED_N=NAME\n"
+    "                  The account that gets this stream, whose own account is unreadable\n"
+    "  --account NAME  The account that gets all other such streams\n\n"
     "Exit code: 0 repaired or intact, 1 not repaired, 2 wrong arguments, 10 in use, 11 no store.\n";
 
 struct RepairRequest {
   std::string directory;
   std::string destination;
-  std::optional<std::string> account;
+  AccountChoices accounts;
   bool is_dry_run = false;
-
-  std::string default_account() const { return account.value_or(std::string(global_account_name)); }
 };
 
 bool is_account_name(const std::string& text) {
   constexpr std::size_t size_max = 255;
   return !text.empty() && text.size() <= size_max && !text.starts_with('-') &&
          visible_text(text) == text;
+}
+
+// False if the name is invalid, or if the same choice was made before.
+bool choose_account(const std::string& text, AccountChoices& choices) {
+  const std::size_t equals = text.find('=');
+  if (!text.starts_with(recovered_prefix) || equals == std::string::npos) {
+    return is_account_name(text) && !std::exchange(choices.others, text).has_value();
+  }
+  const std::string account = text.substr(equals + 1);
+  return is_account_name(account) &&
+         choices.by_stream.emplace(text.substr(0, equals), account).second;
 }
 
 std::optional<RepairRequest> parse_repair_request(const std::vector<std::string>& arguments) {
@@ -61,8 +72,9 @@ std::optional<RepairRequest> parse_repair_request(const std::vector<std::string>
       request.is_dry_run = true;
     } else if (*word == "--to" && word + 1 != arguments.end() && !word[1].empty()) {
       request.destination = *++word;
-    } else if (*word == "--account" && word + 1 != arguments.end() && is_account_name(word[1])) {
-      request.account = *++word;
+    } else if (*word == "--account" && word + 1 != arguments.end() &&
+               choose_account(word[1], request.accounts)) {
+      ++word;
     } else if (word->starts_with('-') || !request.directory.empty()) {
       return std::nullopt;
     } else {
@@ -110,7 +122,12 @@ std::string stream_report(const StreamRepair& stream) {
   if (stream.is_config_lost) {
     text +=
         "  lost: the stream's name, account and configuration. If the server has named accounts,\n"
-        "        --account NAME chooses one for all such streams, and its users can read them\n";
+        "        --account " +
+        stream.name + "=NAME chooses one, whose users can read the stream\n";
+    if (!stream.first_subject.empty()) {
+      text += "        Its first message has the subject '" + visible_text(stream.first_subject) +
+              "'\n";
+    }
   }
   if (stream.is_checkpoint_lost) {
     text += "  lost: part of its checkpoint; the state was rebuilt from the remaining records\n";
@@ -137,17 +154,32 @@ std::string store_report(const StoreRepair& repair, const std::string& complaint
          "too,\nand new messages reuse their sequences. A stream that is not listed is lost.\n";
 }
 
-// A guess could give one account's messages to another.
-bool needs_account(const StoreRepair& plan) {
-  return std::ranges::any_of(plan.streams, &StreamRepair::is_config_lost) &&
-         std::ranges::any_of(plan.streams, [](const StreamRepair& stream) {
-           return stream.account != global_account_name;
-         });
+// Empty if the choices suffice. A guess could give one account's messages to another.
+std::string account_complaint(const StoreRepair& plan, const AccountChoices& choices) {
+  for (const auto& choice : choices.by_stream) {
+    if (std::ranges::none_of(plan.streams, [&choice](const StreamRepair& stream) {
+          return stream.is_config_lost && stream.name == choice.first;
+        })) {
+      return "'" + visible_text(choice.first) + "' is not a stream whose account is lost";
+    }
+  }
+  const bool has_named_accounts = std::ranges::any_of(plan.streams, [](const StreamRepair& stream) {
+    return stream.account != global_account_name;
+  });
+  for (const StreamRepair& stream : plan.streams) {
+    if (has_named_accounts && stream.is_config_lost &&
+        !choices.account_of(stream.name).has_value()) {
+      return "the account of " + stream.name +
+             " is lost, and this store has named accounts. Choose one with --account " +
+             stream.name + "=NAME";
+    }
+  }
+  return {};
 }
 
 // Writes and verifies the new store. On an error nothing of it remains.
 StoreRepair write_staging(BlockPool& blocks, JournalSalvage& journal, const fs::path& staging,
-                          const std::string& default_account) {
+                          const AccountChoices& accounts) {
   std::error_code ignored;
   fs::remove_all(staging, ignored);
   if (::mkdir(staging.c_str(), 0750) != 0) {
@@ -156,7 +188,7 @@ StoreRepair write_staging(BlockPool& blocks, JournalSalvage& journal, const fs::
   std::random_device entropy;
   const std::uint64_t identity = std::uint64_t{entropy()} << 32U | entropy();
   StoreRepair repair =
-      repair_store(blocks, journal, blocking_disk(blocks, staging), identity, default_account);
+      repair_store(blocks, journal, blocking_disk(blocks, staging), identity, accounts);
   repair.error = repair.error.empty() ? recovery_complaint(staging) : repair.error;
   if (!repair.error.empty()) {
     fs::remove_all(staging, ignored);
@@ -179,7 +211,7 @@ int replace_store(BlockPool& blocks, JournalSalvage& journal, const fs::path& so
     }
   }
   const fs::path staging = target.parent_path() / repair_staging_name;
-  const StoreRepair repair = write_staging(blocks, journal, staging, request.default_account());
+  const StoreRepair repair = write_staging(blocks, journal, staging, request.accounts);
   if (!repair.error.empty()) {
     return repair_failed("cannot write the repaired store: " + repair.error +
                          ". The original is unchanged; --to NEW_DIR writes to another volume");
@@ -229,17 +261,15 @@ int run_repair(const std::vector<std::string>& arguments) {
   if (journal.unreadable_bytes() > 0) {
     complaint = number_text(journal.unreadable_bytes()) + " bytes cannot be read. " + complaint;
   }
-  const StoreRepair plan = repair_store(blocks, journal, nullptr, 1, request->default_account());
+  const StoreRepair plan = repair_store(blocks, journal, nullptr, 1, request->accounts);
   if (complaint.empty() && std::all_of(plan.streams.begin(), plan.streams.end(),
                                        [](const StreamRepair& each) { return each.is_intact(); })) {
     std::puts("The store is intact. Nothing was written.");
     return 0;
   }
-  if (!request->account.has_value() && needs_account(plan)) {
+  if (const std::string why = account_complaint(plan, request->accounts); !why.empty()) {
     std::fputs(store_report(plan, complaint).c_str(), stdout);
-    return repair_failed(
-        "a stream's account is lost, and this store has named accounts. Choose "
-        "its account with --account NAME. Nothing was written");
+    return repair_failed(why + ". Nothing was written");
   }
   if (request->is_dry_run) {
     std::printf("%sDry run: nothing was written.\n", store_report(plan, complaint).c_str());

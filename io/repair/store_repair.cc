@@ -9,7 +9,7 @@
 namespace rubus::io {
 
 StoreRepair repair_store(BlockPool& blocks, JournalSalvage& journal, const BlockingDisk& target,
-                         std::uint64_t identity, const std::string& default_account) {
+                         std::uint64_t identity, const AccountChoices& accounts) {
   constexpr std::uint64_t segment_bytes_min = std::uint64_t{64} << 10U;
   StoreSettings settings;
   settings.identity = identity;
@@ -21,7 +21,7 @@ StoreRepair repair_store(BlockPool& blocks, JournalSalvage& journal, const Block
   for (const auto& each : journal.logs()) {
     const LogId log{each.first};
     StreamSalvage stream(blocks, journal, each.second);
-    if (!stream.rebuild(default_account)) {
+    if (!stream.rebuild(accounts)) {
       continue;
     }
     writer.submit(OpenLog{log, false}, 0);

@@ -3,16 +3,34 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "io/repair/journal_salvage.h"
 
 namespace rubus::io {
 
+// A stream whose configuration is lost is named with this prefix and the number of its log.
+constexpr std::string_view recovered_prefix = "RECOVERED_";
+
+// The operator's accounts for such streams. Without a choice, the global account gets the stream.
+struct AccountChoices {
+  std::map<std::string, std::string> by_stream;
+  std::optional<std::string> others;
+
+  std::optional<std::string> account_of(const std::string& stream) const {
+    const auto found = by_stream.find(stream);
+    return found == by_stream.end() ? others : found->second;
+  }
+};
+
 struct StreamRepair {
   std::string account;
   std::string name;
+  std::string first_subject;
   std::uint64_t messages = 0;
   std::uint64_t last_sequence = 0;
   std::uint64_t consumers = 0;
@@ -33,8 +51,8 @@ struct StoreRepair {
 };
 
 // `journal` has been scanned. Writes a store with this `identity` to the empty directory `target`;
-// without a target it only reports. A stream whose configuration is lost goes to `default_account`.
+// without a target it only reports.
 StoreRepair repair_store(BlockPool& blocks, JournalSalvage& journal, const BlockingDisk& target,
-                         std::uint64_t identity, const std::string& default_account);
+                         std::uint64_t identity, const AccountChoices& accounts);
 
 }  // namespace rubus::io

@@ -16,9 +16,11 @@ EntryKind entry_kind_of(const StoredEntry& entry) {
   return static_cast<EntryKind>(PackReader(entry.bytes.view()).byte());
 }
 
-StreamIdentity placeholder_identity(const std::string& account, std::uint64_t log) {
-  StreamIdentity identity{account, {}, {}};
-  identity.config.name = "RECOVERED_" + number_text(log);
+StreamIdentity placeholder_identity(const AccountChoices& accounts, std::uint64_t log) {
+  const std::string name = std::string(recovered_prefix) + number_text(log);
+  StreamIdentity identity{
+      accounts.account_of(name).value_or(std::string(global_account_name)), {}, {}};
+  identity.config.name = name;
   identity.config.subjects = {identity.config.name};
   return identity;
 }
@@ -38,9 +40,9 @@ std::optional<StreamIdentity> StreamSalvage::find_identity() {
   return identity;
 }
 
-bool StreamSalvage::rebuild(const std::string& default_account) {
+bool StreamSalvage::rebuild(const AccountChoices& accounts) {
   const std::optional<StreamIdentity> found = find_identity();
-  const StreamIdentity identity = found.value_or(placeholder_identity(default_account, log_.id));
+  const StreamIdentity identity = found.value_or(placeholder_identity(accounts, log_.id));
   report_.account = identity.account;
   report_.name = identity.config.name;
   report_.is_config_lost = !found.has_value();
@@ -219,6 +221,9 @@ SaveCheckpoint StreamSalvage::finish(const std::function<void(const StoredEntry&
       report_.lost_messages.add(at, at);
       stream_->remove(at);
     } else {
+      if (report_.is_config_lost && report_.first_subject.empty()) {
+        report_.first_subject = read_message(message->bytes.view()).value_or(MessageView()).subject;
+      }
       keep(*message);
     }
   }

@@ -26,9 +26,8 @@ class StreamSalvage {
 
   // From the checkpoint root or a configuration entry.
   std::optional<StreamIdentity> find_identity();
-  // A stream whose configuration is lost goes to `default_account`. False: it had been deleted, or
-  // nothing is left of it.
-  bool rebuild(const std::string& default_account);
+  // False: the stream had been deleted, or nothing is left of it.
+  bool rebuild(const AccountChoices& accounts);
   // Passes each surviving message to `keep` and returns the checkpoint that goes with them.
   SaveCheckpoint finish(const std::function<void(const StoredEntry&)>& keep);
   const StreamRepair& report() const { return report_; }

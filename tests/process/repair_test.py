@@ -6,6 +6,7 @@ Usage: repair_test.py [--server PATH] [TEST]...
 
 import base64
 import json
+import re
 import signal
 from pathlib import Path
 
@@ -76,34 +77,41 @@ class Repair(StoreCase):
         self.place += "2"
         self.assertEqual(self.ask(self.serve(), "$JS.API.STREAM.INFO.S")["state"]["messages"], 40)
 
-    def test_the_operator_chooses_the_account_of_a_stream_that_lost_it(self):
-        self.place += "2"
+    def serve_as(self, user):
         config = Path(self.place + ".conf")
+        config.write_text(f"""no_auth_user: {user}
+            accounts {{
+                OTHER {{ jetstream: enabled, users: [{{user: other, password: o}}] }}
+                OWNER {{ jetstream: enabled, users: [{{user: owner, password: o}}] }}
+                THIRD {{ jetstream: enabled, users: [{{user: third, password: o}}] }}
+            }}""")
+        return self.serve("-c", str(config))
 
-        def serve_as(user):
-            config.write_text(f"""no_auth_user: {user}
-                accounts {{
-                    OTHER {{ jetstream: enabled, users: [{{user: other, password: o}}] }}
-                    OWNER {{ jetstream: enabled, users: [{{user: owner, password: o}}] }}
-                }}""")
-            return self.serve("-c", str(config))
-
-        for user in ("other", "owner"):
-            server = serve_as(user)
-            self.ask(server, "$JS.API.STREAM.CREATE.S", '{"name":"S","subjects":["s"]}')
-            self.ask(server, "s", f"of the {user}")
+    def test_the_operator_chooses_the_account_of_each_stream_that_lost_it(self):
+        self.place += "2"
+        for user in ("other", "owner", "third"):
+            server = self.serve_as(user)
+            self.ask(server, "$JS.API.STREAM.CREATE.S", '{"name":"S","subjects":["s.*"]}')
+            self.ask(server, f"s.{user}", "text")
             self.stop(server)
-        self.stop(serve_as("owner"))
+        self.stop(self.serve_as("owner"))
         segment = Path(self.place, "jetstream/shard.0/segment.1")
-        segment.write_bytes(segment.read_bytes().replace(b"OWNER", b"#####"))
-        self.assertIn("--account NAME", self.repair(code=1))
+        segment.write_bytes(re.sub(b"OWNER|THIRD", b"#####", segment.read_bytes()))
+        hints = re.findall(r"--account (\w+)=NAME.*\n.* subject 's.(\w+)'", self.repair(code=1))
+        lost = {user: stream for stream, user in hints}
+        self.assertEqual(set(lost), {"owner", "third"})
+        choice = ("--account", lost["owner"] + "=OWNER")
+        self.assertIn(f"the account of {lost['third']} is lost", self.repair(*choice, code=1))
+        self.assertIn("'RECOVERED_99' is not", self.repair("--account", "RECOVERED_99=A", code=1))
+        self.repair(*choice, *choice, code=2)
         self.assertFalse(Path(self.place, "jetstream/damaged.1").exists())
-        self.assertIn("'OWNER > RECOVERED_", self.repair("--account", "OWNER"))
-        server = serve_as("other")
-        self.assertEqual(self.ask(server, "$JS.API.STREAM.NAMES")["streams"], ["S"])
-        self.stop(server)
-        stream, = self.ask(serve_as("owner"), "$JS.API.STREAM.LIST")["streams"]
-        self.assertEqual(stream["state"]["messages"], 1)
+        self.repair(*choice, "--account", "THIRD")
+        for user, name in {"other": "S", **lost}.items():
+            server = self.serve_as(user)
+            self.assertEqual(self.ask(server, "$JS.API.STREAM.NAMES")["streams"], [name])
+            message = self.ask(server, "$JS.API.STREAM.MSG.GET." + name, '{"seq":1}')["message"]
+            self.assertEqual(message["subject"], f"s.{user}")
+            self.stop(server)
 
     def test_the_server_completes_an_interrupted_repair(self):
         self.segment.parent.rename(Path(self.data, "repair.tmp"))
