@@ -76,6 +76,12 @@ void check_request_info_is_read(std::string_view value) {
     return read_request_info("NATS/1.0\r\nNats-Request-Info: " + std::string(text) + "\r\n\r\n")
         .json();
   };
+  const std::string block = "NATS/1.0\r\nNats-Request-Info: " + std::string(value) + "\r\n\r\n";
+  if (!read_request_info(block).account.empty()) {
+    const std::string anonymous = with_anonymous_request_info(block);
+    law(read_request_info(anonymous).account.empty() && anonymous.size() <= block.size(),
+        "a leaf's request loses its account and does not grow", anonymous, block);
+  }
   const std::string once = rewritten(value);
   law(once.find_first_of("\r\n") == std::string::npos, "the header stays on one line", once, "");
   // The first pass may replace invalid UTF-8, and the replacement has two spellings.

@@ -340,6 +340,9 @@ bool AccountImports::on_request(std::uint32_t number, const MessageSource& sourc
   RequestInfo info = info_for(asked, source);
   info.reply =
       reply.ends_with(fast_batch_suffix) ? std::string(reply) : imported_fast_batch_reply(publish);
+  if (std::cmp_greater(info.reply.size(), accounts_.step.options->limits.max_control_line)) {
+    info.reply.clear();  // it is no subject, and escaping could take the message past max_payload
+  }
   message.set_headers(accounts_.step.pool, set_header(without_request_info(message.headers()),
                                                       request_info_header, info.json()));
   const bool is_trace_only = source.trace != nullptr && source.trace->is_trace_only();

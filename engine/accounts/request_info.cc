@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <array>
 
+#include "engine/routing/origin_rules.h"
 #include "engine/text/go_text.h"
 #include "engine/text/json_members.h"
 #include "engine/text/json_writer.h"
+#include "engine/wire/header_edit.h"
 #include "engine/wire/header_read.h"
 
 namespace rubus {
@@ -104,6 +106,20 @@ RequestInfo read_request_info(std::string_view headers) {
   info.id = static_cast<std::uint64_t>(std::max<std::int64_t>(id, 0));
   info.round_trip.nanoseconds = std::max<std::int64_t>(info.round_trip.nanoseconds, 0);
   return info;
+}
+
+bool names_api_client(const PublishCommand& publish) {
+  return publish.has_headers && !api_operation_of(publish.subject).empty() &&
+         !read_request_info(publish.body.substr(0, publish.header_size)).account.empty();
+}
+
+std::string with_anonymous_request_info(std::string_view headers) {
+  const std::string others = without_request_info(headers);
+  RequestInfo anonymous;
+  anonymous.reply = read_request_info(headers).reply;
+  std::string block = set_header(others, request_info_header, anonymous.json());
+  // Escaping can make a reply subject six times as long, and a leaf node would close its link.
+  return block.size() <= headers.size() ? block : set_header(others, request_info_header, "{}");
 }
 
 std::string imported_fast_batch_reply(const PublishCommand& publish) {

@@ -46,6 +46,12 @@ bool mentions_request_info(std::string_view headers);
 // any case go, and a bare CR or LF becomes a space. Empty if only the version line would remain.
 std::string without_request_info(std::string_view headers);
 
+// Whether this is a request to the JetStream API whose header names a client.
+bool names_api_client(const PublishCommand& publish);
+// The block with a header that names nobody, and is no larger. The header itself stays, because it
+// shows that the request was imported.
+std::string with_anonymous_request_info(std::string_view headers);
+
 // The publisher's own reply subject if an import has replaced that of a fast batch, else empty.
 std::string imported_fast_batch_reply(const PublishCommand& publish);
 

@@ -4,6 +4,7 @@
 
 #include "engine/accounts/account.h"
 #include "engine/accounts/account_imports.h"
+#include "engine/accounts/request_info.h"
 #include "engine/accounts/service_latency.h"
 #include "engine/accounts/service_step.h"
 #include "engine/base/scratch_text.h"
@@ -75,6 +76,10 @@ bool Delivery::republish(Account& account, const MessageSource& source, Rewritte
           from.mapped_from = &sent;
         }
         message.set_subject(std::move(mapped));
+        if (source.kind == ConnectionKind::leaf && names_api_client(message.command())) {
+          // As the leaf link does for a request that needs no mapping.
+          message.set_headers(step_.pool, with_anonymous_request_info(message.headers()));
+        }
         if (is_permitted_response(source, message.command())) {
           // The requester's permission was for the subject that it named.
           message.set_origin({OriginKind::reply, message.command().origin.is_reply_restricted});

@@ -9,13 +9,11 @@
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/mqtt_state/live_copy.h"
-#include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/routing/subscription_record.h"
 #include "engine/text/address_text.h"
 #include "engine/text/quoted.h"
 #include "engine/tracer.h"
-#include "engine/wire/header_edit.h"
 
 namespace rubus {
 
@@ -23,11 +21,6 @@ namespace {
 
 // More members than anybody has; a greater weight would outweigh all others for nothing.
 constexpr std::uint32_t weight_max = 1'000'000;
-
-bool names_api_client(const PublishCommand& publish) {
-  return !api_operation_of(publish.subject).empty() &&
-         !read_request_info(publish.body.substr(0, publish.header_size)).account.empty();
-}
 
 // What a joined server may say at once. It has measured its clients itself: a line of many queues
 // or a payload that was legal there must not cost the link. Memory grows with what comes, not
@@ -452,13 +445,10 @@ void PeerLink::on_marked_message(PeerMessage message) {
 }
 
 // The audit believes the header of a request that comes over a route, but a leaf node's accounts
-// are not this cluster's. The header itself stays, because it shows that the request was imported.
+// are not this cluster's.
 void PeerLink::on_request_with_client(PeerMessage message) {
   RewrittenPublish rewritten(message.message);
-  RequestInfo anonymous;
-  anonymous.reply = read_request_info(rewritten.headers()).reply;
-  rewritten.set_headers(context_.step.pool, set_header(without_request_info(rewritten.headers()),
-                                                       request_info_header, anonymous.json()));
+  rewritten.set_headers(context_.step.pool, with_anonymous_request_info(rewritten.headers()));
   message.message = rewritten.command();
   on_message(message);
 }

@@ -11,7 +11,7 @@ target_link_libraries(peer_parser_test PRIVATE rubus_peer_test_support)
 rubus_engine_test(peer_parser_prop prop peer_parser_prop.cc)
 target_link_libraries(peer_parser_prop PRIVATE rubus_peer_test_support)
 rubus_engine_test(leaf_test unit
-  leaf_account_test.cc leaf_remote_test.cc leaf_session_test.cc)
+  leaf_account_test.cc leaf_remote_test.cc leaf_request_info_test.cc leaf_session_test.cc)
 target_link_libraries(leaf_test PRIVATE rubus_peer_test_support)
 rubus_engine_test(route_session_test unit
   many_subscriptions_test.cc neighbours_test.cc route_address_test.cc route_duplicate_test.cc

@@ -69,16 +69,6 @@ TEST_F(LeafEvents, one_that_leaves_is_told_kept_among_the_closed_and_its_traffic
   EXPECT_TRUE(has(closed, "\"authorized_user\":\"l\",\"account\":\"A\"")) << closed;
 }
 
-TEST_F(LeafEvents, its_request_info_reaches_services_but_not_the_audit_of_jetstream) {
-  const int client = stage.login("A");
-  stage.harness.send(client, "SUB $JS.> 1\r\nSUB service 2\r\n");
-  const std::string rest = " 44 44\r\nNATS/1.0\r\nNats-Request-Info: {\"acc\":\"B\"}\r\n\r\n\r\n";
-  stage.harness.send(join("p"), "HMSG service" + rest + "HMSG $JS.hub.API.STREAM.PURGE.S" + rest);
-  EXPECT_EQ(stage.harness.take(client), "HMSG service 2" + rest +
-                                            "HMSG $JS.hub.API.STREAM.PURGE.S 1 35 35\r\n"
-                                            "NATS/1.0\r\nNats-Request-Info: {}\r\n\r\n\r\n");
-}
-
 TEST_F(LeafEvents, one_that_is_refused_is_an_error_of_the_server_and_of_no_account) {
   join("wrong");
   EXPECT_EQ(told(), (std::vector<std::string>{"$SYS.SERVER.NID.CLIENT.AUTH.ERR"}));
