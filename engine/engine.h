@@ -124,7 +124,7 @@ class Engine {
   Connections connections_;
   MemoryGuard memory_guard_{context_, accounts_, connections_};
   JetStream jetstream_{context_, accounts_, delivery_, member_links_};
-  StartupGate startup_gate_{context_, jetstream_, connections_};
+  StartupGate startup_gate_{context_, jetstream_, connections_, directory_};
   PauseNotices pause_notices_{context_, accounts_, connections_};
   mqtt_state::StateService mqtt_state_{jetstream_.context(), jetstream_.streams(), [this] {
                                          return jetstream_.state() == JetStream::State::serving;

@@ -44,6 +44,13 @@ void StartupGate::begin() {
   }
 }
 
+// The account's imports may lead to its streams. Every lookup ends after the resolver's timeout.
+bool StartupGate::is_resolving_stream_account() const {
+  return std::ranges::any_of(directory_.open_requests(), [this](const std::string& account) {
+    return jetstream_.streams().find_account(account) != nullptr;
+  });
+}
+
 bool StartupGate::are_streams_starting() const {
   if (jetstream_.state() != JetStream::State::serving) {
     return jetstream_.state() == JetStream::State::starting;
@@ -51,6 +58,9 @@ bool StartupGate::are_streams_starting() const {
   const JetStreamContext& context = jetstream_.context();
   if (!starts_alone(step_.options->cluster)) {
     return step_.now < joining_deadline(context);
+  }
+  if (is_resolving_stream_account()) {
+    return true;
   }
   const Catalogue& catalogue = context.metadata->certain();
   if (step_.now >= context.serving_since + election_wait_max || catalogue.nodes().size() > 1) {

@@ -8,14 +8,16 @@
 
 #include "engine/connections/connections.h"
 #include "engine/jetstream/jetstream.h"
+#include "engine/resolver/account_directory.h"
 #include "engine/step_context.h"
 
 namespace rubus {
 
 class StartupGate {
  public:
-  StartupGate(StepContext& step, JetStream& jetstream, Connections& connections)
-      : step_(step), jetstream_(jetstream), connections_(connections) {}
+  StartupGate(StepContext& step, JetStream& jetstream, Connections& connections,
+              const AccountDirectory& directory)
+      : step_(step), jetstream_(jetstream), connections_(connections), directory_(directory) {}
 
   // In the first step.
   void begin();
@@ -25,11 +27,13 @@ class StartupGate {
 
  private:
   bool are_streams_starting() const;
+  bool is_resolving_stream_account() const;
   void tell_siblings();
 
   StepContext& step_;
   JetStream& jetstream_;
   Connections& connections_;
+  const AccountDirectory& directory_;
   enum class State : std::uint8_t { unused, closed, open } state_ = State::unused;  // on shard 0
 };
 

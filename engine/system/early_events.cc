@@ -8,8 +8,8 @@ bool EarlyEvents::is_holding() const {
   return !events_.empty() || step_.flow->is_closed(startup_gate);
 }
 
-void EarlyEvents::add(std::string subject, std::string payload) {
-  events_.push_back({std::move(subject), std::move(payload)});
+void EarlyEvents::add(Event event) {
+  events_.push_back(std::move(event));
   charge_.add(events_.back().bytes());
   while (charge_.bytes() > bytes_max) {
     release_oldest();
@@ -35,10 +35,10 @@ void EarlyEvents::release_all() {
 }
 
 void EarlyEvents::release_oldest() {
-  Event& oldest = events_.front();
-  charge_.set(charge_.bytes() - oldest.bytes());
-  publish_(std::move(oldest.subject), std::move(oldest.payload));
+  charge_.set(charge_.bytes() - events_.front().bytes());
+  Event oldest = std::move(events_.front());
   events_.pop_front();
+  publish_(std::move(oldest));
 }
 
 void EarlyEvents::arm_timer() {

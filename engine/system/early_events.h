@@ -17,7 +17,16 @@ namespace rubus {
 
 class EarlyEvents {
  public:
-  using Publish = std::function<void(std::string subject, std::string payload)>;
+  struct Event {
+    std::string account;  // empty: the system account
+    std::string subject;
+    std::string payload;
+
+    std::uint64_t bytes() const {
+      return sizeof(Event) + account.capacity() + subject.capacity() + payload.capacity();
+    }
+  };
+  using Publish = std::function<void(Event event)>;
 
   EarlyEvents(StepContext& step, Publish publish) : step_(step), publish_(std::move(publish)) {}
 
@@ -25,7 +34,7 @@ class EarlyEvents {
 
   // A new event has to be added here, or it would be lost or overtake another.
   bool is_holding() const;
-  void add(std::string subject, std::string payload);
+  void add(Event event);
   void on_timer();
   void release_all();
 
@@ -37,13 +46,6 @@ class EarlyEvents {
  private:
   static constexpr std::uint32_t timer_number = 1;
   static constexpr std::uint64_t bytes_max = std::uint64_t{1} << 20U;
-
-  struct Event {
-    std::string subject;
-    std::string payload;
-
-    std::uint64_t bytes() const { return sizeof(Event) + subject.capacity() + payload.capacity(); }
-  };
 
   void release_oldest();
   void arm_timer();

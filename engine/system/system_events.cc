@@ -10,6 +10,7 @@
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/jwt_fields.h"
 #include "engine/monitor/snapshot.h"
+#include "engine/resolver/account_directory.h"
 #include "engine/system/server_json.h"
 #include "engine/text/address_text.h"
 #include "engine/text/go_text.h"
@@ -234,15 +235,29 @@ void SystemEvents::tell(const News& news, const MonitorFacts& facts) {
   }
 }
 
+// The system account's JWT may not have been resolved yet.
+bool SystemEvents::may_be_exported() const {
+  const std::string& name = outbox_.account_name();
+  if (!name.empty() && accounts_.directory != nullptr && !accounts_.directory->is_valid(name)) {
+    return true;
+  }
+  const AccountOptions* const system = find_account_options(accounts_.effective(), name);
+  return system != nullptr && !system->stream_exports.empty();
+}
+
+void SystemEvents::publish(EarlyEvents::Event event) {
+  if (event.account.empty()) {
+    outbox_.publish(std::move(event.subject), std::move(event.payload));
+  } else if (Account* const account = accounts_.find(event.account)) {
+    delivery_.publish_internal(*account, OriginKind::event, event.subject, event.payload);
+  }
+}
+
 // Only an export leads to a stream, whose interest is unknown until it has started.
 void SystemEvents::publish_client_event(std::string subject, std::string_view type,
                                         const ConnectionRecord& record) {
-  const AccountOptions* const system =
-      early_events_.is_holding()
-          ? find_account_options(accounts_.effective(), outbox_.account_name())
-          : nullptr;
-  if (system != nullptr && !system->stream_exports.empty()) {
-    early_events_.add(std::move(subject), client_event(type, record));
+  if (early_events_.is_holding() && may_be_exported()) {
+    early_events_.add({{}, std::move(subject), client_event(type, record)});
   } else if (outbox_.is_wanted(subject)) {
     outbox_.publish(std::move(subject), client_event(type, record));
   }
@@ -278,9 +293,10 @@ void SystemEvents::on_shutdown() {
 }
 
 void SystemEvents::on_callout_refusal(const ConnectionRecord& refused, std::string_view reason) {
-  if (Account* const account = accounts_.find(refused.account)) {
-    delivery_.publish_internal(*account, OriginKind::event, "$SYS.ACCOUNT.CLIENT.AUTH.ERR",
-                               client_event("client_disconnect", refused, reason));
+  if (const Account* const account = accounts_.find(refused.account)) {
+    EarlyEvents::Event event{std::string(account->name()), "$SYS.ACCOUNT.CLIENT.AUTH.ERR",
+                             client_event("client_disconnect", refused, reason)};
+    early_events_.is_holding() ? early_events_.add(std::move(event)) : publish(std::move(event));
   }
 }
 

@@ -32,7 +32,7 @@ class SystemEvents {
 
   void on_connect(const ConnectionRecord& connection);
   void on_disconnect(const ConnectionRecord& closed);
-  // Publishes at once, in the account of the auth callout service.
+  // Publishes in the account of the auth callout service.
   void on_callout_refusal(const ConnectionRecord& refused, std::string_view reason);
   void on_lame_duck() { tell_server_event("LAMEDUCK"); }
   void on_shutdown();
@@ -74,6 +74,8 @@ class SystemEvents {
                            std::string_view reason = {});
   void publish_client_event(std::string subject, std::string_view type,
                             const ConnectionRecord& record);
+  bool may_be_exported() const;
+  void publish(EarlyEvents::Event event);
   bool are_numbers_wanted(const std::string& account) const;
   void tell_server_event(std::string_view word);
 
@@ -84,9 +86,8 @@ class SystemEvents {
   SystemOutbox& outbox_;
   News news_;                    // not being gathered yet
   std::optional<News> telling_;  // being gathered
-  EarlyEvents early_events_{context_, [this](std::string subject, std::string payload) {
-                              outbox_.publish(std::move(subject), std::move(payload));
-                            }};
+  EarlyEvents early_events_{context_,
+                            [this](EarlyEvents::Event event) { publish(std::move(event)); }};
   std::uint64_t events_ = 0;
   SortedMap<std::string, Instant> servers_;  // the last heartbeat of each other server, by id
   Duration heartbeat_ = milliseconds(250);

@@ -9,7 +9,7 @@ import threading
 from pathlib import Path
 
 from claims import Key, account_jwt, encode, now, operator_jwt
-from operator_case import VIOLATION, OperatorCase, is_rubus, main, sp
+from operator_case import STORAGE, VIOLATION, OperatorCase, is_rubus, main, sp
 
 import certificates  # isort: skip
 
@@ -147,13 +147,15 @@ class Memory(OperatorCase):
 
 class Url(OperatorCase):
     def start_resolver(self, made=None):
-        """A text is served as a JWT, bytes as the whole response, and None never."""
+        """A text is served as a JWT, bytes as the whole response, and None never. A function
+        returns one of these."""
         self.pages, self.preloads = {"": "ok", **self.preloads}, {}
         pages, finished = self.pages, threading.Event()
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 page = pages.get(self.path.removeprefix("/jwt/"), b"HTTP/1.0 404 No\r\n\r\n")
+                page = page() if callable(page) else page
                 if page is None:
                     finished.wait()
                     return
@@ -189,6 +191,28 @@ class Url(OperatorCase):
         self.login(self.system).ask(f"$SYS.REQ.ACCOUNT.{self.account.public}.CLAIMS.UPDATE",
                                     self.issue(self.account, revocations={"*": now()}))
         self.assert_closed(client, "User Authentication Revoked")
+
+    def test_a_restart_holds_publishes_until_the_account_of_a_stream_is_fetched(self):
+        self.only_rubus()  # nats-server opens its port only then
+        resolver = self.start_resolver()
+        exporter, shared = Key("A"), {"type": "stream", "subject": "s"}
+        token = self.issue(self.account, limits=STORAGE,
+                           imports=[{**shared, "account": exporter.public}])
+        self.pages |= {self.account.public: token,
+                       exporter.public: self.issue(exporter, exports=[shared])}
+        self.serve(self.jetstream(), resolver).wait_for("JetStream is ready")
+        self.login(self.account).ask("$JS.API.STREAM.CREATE.S", {"name": "S", "subjects": ["s"]})
+        self.server.stop()
+        published = threading.Event()
+        self.pages[self.account.public] = lambda: published.wait(sp.DEADLINE_S) and token
+        self.serve(self.jetstream(), resolver).wait_for("JetStream is ready")
+        publisher, other = self.login(exporter), self.login(exporter)
+        publisher.send("PUB s 2\r\nhi\r\n")
+        other.run()  # the server has read the publish by now
+        published.set()
+        publisher.run()
+        info = self.login(self.account).ask("$JS.API.STREAM.INFO.S")
+        self.assertEqual(info["state"]["messages"], 1)
 
     def test_logins_fail_closed(self):
         self.serve("authorization {timeout: 10}", self.start_resolver())

@@ -24,6 +24,9 @@ class EventsDuringRecovery : public testing::Test {
     account.stream_imports = {{"SYS", "$SYS.ACCOUNT.A.CONNECT", "S.on"},
                               {"SYS", "$SYS.ACCOUNT.A.DISCONNECT", "S.off"}};
     result.accounts.back().stream_exports.emplace_back().subject = "$SYS.ACCOUNT.A.*";
+    CalloutOptions& callout = result.authorization.callout.emplace();
+    callout.account = "A";
+    callout.auth_users = {"A", "SYS"};
     return result;
   }
 
@@ -66,6 +69,19 @@ TEST_F(EventsDuringRecovery, are_stored_in_order) {
   recover();
   EXPECT_TRUE(has(last_on(client, "S.off"), R"("seq":200,)"));
   EXPECT_TRUE(has(last_on(client, "S.on"), R"("seq":201,)"));
+}
+
+TEST_F(EventsDuringRecovery, include_the_refusals_of_an_auth_callout) {
+  const int client = shard.connect(account_login);
+  shard.send(client, "SUB $SYS.ACCOUNT.CLIENT.AUTH.ERR 1\r\n");
+  const int stranger = shard.open();
+  shard.send(stranger, R"(CONNECT {"user":"stranger","pass":"p"})"
+                       "\r\n");
+  shard.advance(seconds(5));
+  EXPECT_TRUE(shard.is_closed(stranger));
+  EXPECT_EQ(shard.take(client), "");
+  recover();
+  EXPECT_TRUE(has(shard.take(client), R"("user":"stranger")"));
 }
 
 TEST_F(EventsDuringRecovery, reach_subscribers_at_once_beyond_the_limit_and_none_is_dropped) {
