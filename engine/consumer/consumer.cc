@@ -272,7 +272,7 @@ void Consumer::reset(const ConsumerEvent& event) {
   }
 }
 
-// As with other policies, a new filter applies from the last delivery on. A reset looks like a new
+// A new filter selects its values from the last delivery on. A reset looks like a new
 // consumer here, so values can repeat after one; that is safer than skipping those of a new
 // consumer.
 void Consumer::reselect() {
@@ -371,13 +371,15 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
       break;
     case ConsumerEvent::Kind::reselected:
       return reselect();
+    case ConsumerEvent::Kind::searched:
+      return unread_.start_at(std::max(unread_.next_sequence(), event.sequence + 1));
     case ConsumerEvent::Kind::handed_over:
       std::string(event.text).swap(handover_);
       break;
     case ConsumerEvent::Kind::keep_first_values:
       unread_.keep_first_values(event.value != 0);
       break;
-    case ConsumerEvent::Kind::unreadable:
+    case ConsumerEvent::Kind::finished:
       return skip(event.sequence);
     case ConsumerEvent::Kind::replaced_value_sent:
       return deliver_replaced(event.sequence, time);

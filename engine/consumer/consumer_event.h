@@ -24,10 +24,11 @@ struct ConsumerEvent {
         11,  // `text` is the leader's pin and pace for its successor; empty: no longer valid
     keep_first_values = 12,  // `value` is 1 to begin and 0 to stop; see UnreadMessages::replaced()
     replaced_value_sent = 13,  // a delivery of one of those, or of a displaced message
-    unreadable = 14,           // corrupt on every replica: finished without a delivery
-    reselected = 15,           // last_per_subject chooses its first values again, for a new filter
+    finished = 14,    // corrupt on every replica, or acknowledged after a reset had passed it
+    reselected = 15,  // last_per_subject chooses its first values again, for a new filter
+    searched = 16,    // no unread message up to `sequence` matches; a new filter starts after it
   };
-  static constexpr Kind last_kind = Kind::reselected;
+  static constexpr Kind last_kind = Kind::searched;
   // The `value` of a reset that skips all but the last stored message of each subject.
   static constexpr std::int64_t selects_last_per_subject = 1;
 

@@ -75,8 +75,9 @@ inline constexpr FeatureLevel expiry_lags = 5;          // expiry_note
 inline constexpr FeatureLevel shifted_message_ids = 5;  // EntryKind::message_ids_shifted
 inline constexpr FeatureLevel batch_handover = 5;       // EntryKind::batches_handed_over
 inline constexpr FeatureLevel mqtt_ids = 5;             // mqtt_id_header
-inline constexpr FeatureLevel unreadable_skips = 5;     // ConsumerEvent::Kind::unreadable
+inline constexpr FeatureLevel unreadable_skips = 5;     // ConsumerEvent::Kind::finished
 inline constexpr FeatureLevel reselections = 5;         // ConsumerEvent::Kind::reselected
+inline constexpr FeatureLevel searched_positions = 5;   // ConsumerEvent::Kind::searched
 inline constexpr FeatureLevel pause_probes = 5;         // the leader notices probe and probed
 inline constexpr FeatureLevel saved_consumers = 5;      // MemoryConsumerSaved
 }  // namespace feature

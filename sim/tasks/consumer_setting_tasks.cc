@@ -456,11 +456,83 @@ void change_filter_of_last_values(TaskWorld& world) {
   }
 }
 
+// A worker on a quiet subject takes over a busy one. It is due what was stored after its last pull.
+void widen_filter_of_idle_worker(TaskWorld& world) {
+  world.create_stream("S", "");
+  world.subscribe("work");
+  const auto declare = [&world](const std::string& filters) {
+    world.api("CONSUMER.CREATE.S.C",
+              R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
+              R"("filter_subjects":[)" +
+                  filters + "]}}");
+  };
+  declare(R"("S.quiet")");
+  std::uint64_t stored = 0;
+  std::uint64_t due = 0;
+  for (int round = 0; round < 4; ++round) {
+    const std::uint64_t count = 1 + world.random().below(5);
+    store_messages(world, "S.busy", count);
+    stored += count;
+    due += count;
+    if (one_in(world, 2)) {
+      world.send(
+          {"$JS.API.CONSUMER.MSG.NEXT.S.C", "work", {}, R"({"batch":1,"expires":100000000})"});
+      world.wait(seconds(1));
+      due = 0;
+    } else if (one_in(world, 4)) {
+      world.api("CONSUMER.RESET.S.C", R"({"seq":1})");
+      due = stored;
+    }
+  }
+  declare(R"("S.quiet","S.busy")");
+  if (one_in(world, 2)) {
+    world.restart_all();
+  }
+  require(number_in(world.api("CONSUMER.INFO.S.C"), "num_pending") == due,
+          "a wider filter does not start after the last idle pull");
+  if (world.nodes().size() > 1) {
+    wait_for_replicas(world, "S");
+  }
+}
+
+// Workers finish their jobs after a reset has passed them.
+void finish_jobs_after_reset(TaskWorld& world) {
+  constexpr std::uint64_t jobs = 6;
+  world.create_stream("S", R"(,"retention":"workqueue")");
+  store_messages(world, "S.job", jobs);
+  world.subscribe("work");
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit"}})");
+  world.send({"$JS.API.CONSUMER.MSG.NEXT.S.C", "work", {}, number_text(jobs)});
+  world.wait(seconds(1));
+  const std::vector<Frame> running = world.take_received();
+  require(running.size() == jobs, "a worker gets no jobs");
+  const std::uint64_t passed = world.random().below(jobs);
+  world.api("CONSUMER.RESET.S.C", R"({"seq":)" + number_text(passed + 1) + "}");
+  for (const Frame& job : running) {
+    world.send({std::string(job.reply), {}, {}, "+ACK"});
+  }
+  world.wait(seconds(1));
+  if (one_in(world, 2)) {
+    world.restart_all();
+  }
+  require(number_in(world.api("STREAM.INFO.S"), "messages") == jobs - passed,
+          "the acks do not remove exactly the jobs that the reset has passed");
+}
+
 }  // namespace
 
 std::vector<Task> consumer_setting_tasks() {
   return {{.name = "settings/new_filter",
            .play = change_filter_of_last_values,
+           .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "settings/wider_filter",
+           .play = widen_filter_of_idle_worker,
+           .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "settings/reset_jobs",
+           .play = finish_jobs_after_reset,
            .nodes = {1, 3},
            .has_random_faults = false},
           {.name = "settings/failed_step_down",

@@ -252,7 +252,7 @@ CONSUMERS_DIVERGE = [Deliberate(reason, path, modelled, when, CONSUMERS) for rea
      lambda c: c.after('"ack_policy":"all"', "TERMINATED") and c.after(REMOVAL)),
     ("`last_per_subject` continues past a removed message", PROGRESS,
      lambda c: c.after(r"CREATE\.S\..*last_per_subject") and c.after(REMOVAL)),
-    ("A new filter applies from the last delivery on", PROGRESS, lambda c: c.changed_filter()),
+    ("A new filter starts after the last search", PROGRESS, lambda c: c.changed_filter()),
 ]]
 
 # After these, the servers store different messages, or have different streams or consumers.
@@ -293,9 +293,9 @@ STREAMS_DIVERGE = [Deliberate(*each, diverges=EVERYTHING) for each in [
     ("Activity means what clients do", r"CONSUMER\.DELETED.*action", modelled,
      lambda c: c.sent("inactive_threshold.*'wait'") and (
          c.sent(r"repeat=.*\+WPI") or c.after("NAKED") or c.history.diverged)),
-    ("A new filter applies from the last delivery on", r"CONSUMER\.DELETED.*action", modelled,
+    ("A new filter starts after the last search", r"CONSUMER\.DELETED.*action", modelled,
      lambda c: c.changed_filter()),
-    ("A new filter applies from the last delivery on", STATE, modelled,
+    ("A new filter starts after the last search", STATE, modelled,
      lambda c: c.after('"interest"') and c.changed_filter()),
     ("A skipped message's ID lasts for the whole window", r"\.duplicate$", True,
      lambda c: c.after('"interest"', "Msg-Id", "STREAM.UPDATE")),

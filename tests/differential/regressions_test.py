@@ -69,6 +69,51 @@ class Regressions(StreamCase):
         info = self.ask(self.client, "CONSUMER.INFO.S.C")
         self.assertEqual((info["num_ack_pending"], info["num_pending"]), (0, 1))
 
+    def declare(self, *subjects, **fields):
+        return self.api("CONSUMER.CREATE.S.C", stream_name="S", config={
+            "durable_name": "C", "ack_policy": "explicit", "filter_subjects": subjects, **fields})
+
+    def widen_after_an_idle_pull(self, retention):
+        """Returns the number of messages that are pending, now and after replaying the log."""
+        self.start()
+        self.create(self.client, replicas=1, retention=retention)
+        self.declare("s.quiet")
+        self.put("s.busy")
+        self.put("s.busy")
+        idle = self.request(self.client, "$JS.API.CONSUMER.MSG.NEXT.S.C",
+                            '{"batch":1,"expires":1000000}', wait_s=sp.DEADLINE_S)
+        self.assertIn(b"408", idle.headers)
+        self.put("s.busy")
+        pending = self.declare("s.quiet", "s.busy")["num_pending"]
+        self.crash()
+        return pending, self.ask(self.client, "CONSUMER.INFO.S.C")["num_pending"]
+
+    def test_a_new_filter_starts_after_the_last_idle_pull(self):
+        self.assertEqual(self.widen_after_an_idle_pull("limits"), (1, 1))
+
+    def test_a_new_filter_skips_no_job_of_a_work_queue(self):
+        self.assertEqual(self.widen_after_an_idle_pull("workqueue"), (3, 3))
+
+    def test_a_new_filter_starts_after_the_last_heartbeat(self):
+        self.start()
+        self.create(self.client, replicas=1)
+        self.put("s.busy")
+        listener = self.nodes[0].connect()
+        listener.sub("out", "out")
+        push = {"deliver_subject": "out", "idle_heartbeat": 100_000_000}
+        self.declare("s.quiet", **push)
+        self.assertIn(b"Idle Heartbeat", listener.message().headers)
+        self.assertEqual(self.declare("s.quiet", "s.busy", **push)["num_pending"], 0)
+
+    def test_an_ack_removes_a_job_that_a_reset_has_passed(self):
+        self.start()
+        self.filled(retention="workqueue")
+        jobs = self.fetch(), self.fetch()
+        self.api("CONSUMER.RESET.S.C", seq=4)
+        for job, ack in zip(jobs, ("+ACK", "+TERM"), strict=True):
+            self.request(self.client, job.reply, ack, wait_s=sp.DEADLINE_S)
+        self.assert_subjects("s.c.d", "s.e")
+
     def test_equal_inboxes_of_two_accounts_get_their_own_replies(self):
         self.start("accounts { A { jetstream: on, users: [{user: a, password: a}] }\n"
                    "B { jetstream: on, users: [{user: b, password: b}] } }", "a")

@@ -65,12 +65,33 @@ void ConsumerHost::note_activity() {
   }
 }
 
+// A client is ready for a message. See ADR 181.
+void ConsumerHost::note_search() {
+  const UnreadMessages& unread = consumer_->unread();
+  if (unread.size() == 0 && !unread.is_counting() && consumer_->pending().room() > 0 &&
+      !is_paused()) {
+    searched_to_ = home_.committed();
+  }
+}
+
+// A work queue's earlier messages are unprocessed, and a copy needs all of them.
+void ConsumerHost::skip_searched() {
+  const std::uint64_t last = std::exchange(searched_to_, 0);
+  if (last >= consumer_->unread().next_sequence() && !config().feeds_stream() &&
+      home_.stream().config().retention != Retention::workqueue &&
+      feature_level(context_) >= feature::searched_positions) {
+    acks_.record({ConsumerEvent::Kind::searched, last});
+  }
+}
+
 void ConsumerHost::ask(std::string_view body, std::string_view reply) {
   if (may_time_out(home_)) {
     consumer_->pending().collect_due(now());
   }
   feed_.on_pull(pulls_.empty());
-  pulls_.add(body, reply);
+  if (pulls_.add(body, reply)) {
+    note_search();
+  }
   note_activity();
   if (config().priority_policy != PriorityPolicy::prioritized) {
     return pump();
@@ -130,6 +151,9 @@ void ConsumerHost::update(ConsumerConfig changed) {
   if (changed.settings.dead_letter != config().settings.dead_letter) {
     mover_.reset();
   }
+  if (has_new_filter) {
+    skip_searched();
+  }
   const bool has_new_pause = changed.pause_until != config().pause_until;
   home_.writer().put_consumer(
       {consumer_->number(), consumer_->name(), consumer_->created(), std::move(changed)});
@@ -156,6 +180,7 @@ void ConsumerHost::reset(std::uint64_t sequence) {
                            selects ? ConsumerEvent::selects_last_per_subject : 0});
   push_.reset_flow();
   feed_.pacer() = Pacer();
+  searched_to_ = 0;
   on_configured();
 }
 
@@ -190,6 +215,7 @@ void ConsumerHost::on_configured() {
 }
 
 void ConsumerHost::begin_serving() {
+  searched_to_ = 0;
   on_configured();
   if (PackReader reader(consumer_->handover()); !reader.is_done()) {
     pulls_.read_pin(reader);
@@ -297,6 +323,9 @@ bool ConsumerHost::on_timer() {
     consumer_->pending().collect_due(now());
   }
   pulls_.on_timer();
+  if (push_.next_due() <= now() && is_bound()) {
+    note_search();
+  }
   push_.on_timer();
   if (pulls_.pin_expires() <= now()) {
     unpin(pin().group, "timeout");

@@ -99,6 +99,8 @@ class ConsumerHost {
   void on_configured();
   void record_and_await_commit(const ConsumerEvent& event);
   void note_activity();
+  void note_search();
+  void skip_searched();
   void set_unheard(bool is_unheard);
   void pump_pulls();
   void pump_push();
@@ -109,6 +111,8 @@ class ConsumerHost {
   ConsumerAgenda& agenda_;
   std::shared_ptr<Consumer> consumer_;
   std::uint64_t begins_at_;  // log index of its creation, or its last reset or redrive
+  // The committed sequence when a ready client last found nothing to read. Not replicated.
+  std::uint64_t searched_to_ = 0;
   const Instant hosted_at_ = now();
 
   AckHandler acks_{context_, home_, *consumer_};

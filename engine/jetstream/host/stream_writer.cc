@@ -335,7 +335,7 @@ void StreamWriter::record_event(Consumer& consumer, const ConsumerEvent& event) 
   if (state_.is_logged(consumer.config()) && is_understood) {
     scheduler_.request_end_round();
     progress_.add(consumer.number(), event);
-  } else if (event.kind == ConsumerEvent::Kind::unreadable &&
+  } else if (event.kind == ConsumerEvent::Kind::finished &&
              state_.stream().config().retention == Retention::workqueue) {
     log_removals();
   }

@@ -108,7 +108,7 @@ bool PullQueue::is_full() {
          (size() >= guaranteed_requests && !context_.step.memory.admits({Demand::optional}));
 }
 
-void PullQueue::add(std::string_view body, std::string_view reply) {
+bool PullQueue::add(std::string_view body, std::string_view reply) {
   const Instant now = context_.step.now;
   auto pull = std::make_unique<Pull>();
   PullRequest& request = pull->request;
@@ -133,23 +133,23 @@ void PullQueue::add(std::string_view body, std::string_view reply) {
   }
   if (!status.empty()) {
     send_status(reply, status);
-    return;
+    return false;
   }
   pull->reply = reply;
   pull->messages_left = request.batch;
   pull->bytes_left = request.max_bytes;
   if (request.expires < Duration()) {
     finish(*pull, "408 Request Timeout");
-    return;
+    return false;
   }
   if (reply.empty() || requester(*pull) == nullptr) {
-    return;
+    return false;
   }
   if (is_full()) {
     if (request.idle_heartbeat == Duration()) {
       send_status(reply, "409 Exceeded MaxWaiting");
     }
-    return;
+    return false;
   }
   for (std::string* const text : {&request.pin, &request.group}) {
     if (text->size() > pin_id_size) {  // it matches nothing, and must not hold memory
@@ -165,6 +165,7 @@ void PullQueue::add(std::string_view body, std::string_view reply) {
   next_due_ = std::min({next_due_, pull->expires, pull->next_heartbeat});
   has_no_wait_ = has_no_wait_ || request.no_wait;
   enqueue(std::move(pull));
+  return true;
 }
 
 void PullQueue::enqueue(std::unique_ptr<Pull> pull) {

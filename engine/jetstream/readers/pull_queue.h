@@ -58,8 +58,8 @@ class PullQueue {
     return is_known_present(pull) ? *pull.present : pull.route.find(account_, pull.reply);
   }
 
-  // Queues the request or answers it with a status.
-  void add(std::string_view body, std::string_view reply);
+  // Queues the request and returns true, or answers it with a status.
+  bool add(std::string_view body, std::string_view reply);
   void on_configured();
 
   enum class Readiness : std::uint8_t { none, congested, ready };

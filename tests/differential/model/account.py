@@ -38,7 +38,7 @@ class Account:
         elif step.event == "step_down":
             self.cancel_pulls()
             for consumer in self._consumers() if self.is_cluster else ():
-                consumer.is_pinned = False
+                consumer.is_pinned, consumer.searched = False, 0
         elif step.event == "restart":
             self._restart()
         for consumer in self._consumers() if step.event in ("step_down", "restart") else ():
@@ -282,6 +282,7 @@ class Account:
             self.streams[self.backup.config["name"]] = self.backup
             for consumer in self.backup.consumers.values():
                 consumer.initial, consumer.next = [], consumer.delivered[1] + 1
+                consumer.searched = 0
                 consumer.has_delivered = consumer.has_acked = consumer.has_lost_pending = False
                 self._expect_action("CREATED", consumer, "create")
                 for entry in consumer.pending.values():

@@ -47,6 +47,7 @@ class Consumer:
 
     def reset(self, sequence):
         self.next = sequence  # no earlier message is delivered for the first time, except:
+        self.searched = 0  # the last sequence when a pull last found nothing to read
         self.initial = []  # the selection of last_per_subject
         self.pending, self.dead_letters = {}, {}
         self.delivered = self.floor = (0, sequence - 1)  # consumer and stream sequence
@@ -61,6 +62,9 @@ class Consumer:
             self.next = max(self.next, self.stream.last + 1)
 
     def select_for_new_filter(self):
+        if self.stream.config["retention"] != "workqueue":
+            self.next = max(self.next, self.searched + 1)
+        self.searched = 0
         if self.config["deliver_policy"] == "last_per_subject":
             start = self.delivered[1] + 1 if self.delivered[0] else 1
             stored = self.stream.matching(*self.filters, start=start)
@@ -179,14 +183,21 @@ class Consumer:
             self.announce("ACK", **named, ack_time=0)
         if kind in ("+ACK", "+NXT", "+TERM") and not is_ahead:
             self.finish(sequence, consumer_seq)
+            if self.is_forgotten_job(sequence):
+                self.stream.on_finished(sequence)
         return True
+
+    def is_forgotten_job(self, sequence):
+        message = self.stream.messages.get(sequence)
+        return (self.stream.config["retention"] == "workqueue" and message is not None and
+                self.wants(message.subject) and not self.needs(sequence))
 
     def deadline(self, entry):
         return entry.since + (self.config["ack_wait"] if entry.delay is None else entry.delay)
 
     def on_restart(self):
         """Both servers compute each deadline from the current ack_wait, which may be longer."""
-        self.is_pinned = False
+        self.is_pinned, self.searched = False, 0
         for entry in self.pending.values():
             entry.is_queued = entry.is_queued and self.deadline(entry) <= self.client.now
 
@@ -240,6 +251,8 @@ class Consumer:
         if status := self.refusal(request):
             self.client.send_status(inbox, status, {})
         else:
+            if not self.undelivered() and self.has_capacity() and not self.is_paused():
+                self.searched = self.stream.last
             self.enqueue(Pull(inbox, request, request["batch"], request.get("max_bytes", 0),
                               self.client.now + request.get("expires", math.inf)))
 

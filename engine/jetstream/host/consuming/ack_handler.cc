@@ -143,6 +143,8 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
              (consumer_.deferred().contains(sequence) || is_ahead(consumer_, sequence) ||
               home_.state().is_outstanding(consumer_, sequence))) {
     return false;
+  } else if (finishes_forgotten_job(sequence, ack.kind)) {
+    record({ConsumerEvent::Kind::finished, sequence});
   }
   const auto is_active = [&] {
     return pending.contains(sequence) && !pending.exhausted().contains(sequence);
@@ -191,6 +193,22 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
       break;
   }
   return true;
+}
+
+// For a message that is not pending: a reset has passed it while its worker was still running.
+bool AckHandler::finishes_forgotten_job(std::uint64_t sequence, AckKind kind) const {
+  const bool is_final = kind == AckKind::done || kind == AckKind::next ||
+                        (kind == AckKind::terminated && config().settings.dead_letter.empty());
+  if (!is_final || sequence >= consumer_.unread().gapless_from()) {
+    return false;
+  }
+  const MessageTable& messages = home_.stream().messages();
+  return home_.stream().config().retention == Retention::workqueue && messages.has(sequence) &&
+         !config().feeds_stream() &&
+         (consumer_.filter().matches_all() ||
+          consumer_.filter().matches(messages.at(sequence).subject)) &&
+         !home_.state().is_outstanding(consumer_, sequence) &&
+         feature_level(context_) >= feature::unreadable_skips;
 }
 
 [[gnu::always_inline]] inline void AckHandler::acknowledge(const AckSubject& subject) {

@@ -34,6 +34,7 @@ class AckHandler {
   void sample(const PendingMessage& message);
   void leave_after_last_delivery(std::uint64_t sequence);
   std::optional<WallTime> time_before_reuse(const AckSubject& subject) const;
+  bool finishes_forgotten_job(std::uint64_t sequence, AckKind kind) const;
   bool is_for_another_message(const AckSubject& subject) const;
   bool may_set_aside() const;
   void set_leaving_messages_aside();

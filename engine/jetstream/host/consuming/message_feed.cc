@@ -272,7 +272,7 @@ bool MessageFeed::find_next(Ready& ready, PullQueue* pulls) {
 // The message is corrupt on every replica.
 [[gnu::noinline]] void MessageFeed::skip_unreadable(const NextMessage& next) {
   if (feature_level(context_) >= feature::unreadable_skips) {
-    home_.writer().record_event(consumer_, {ConsumerEvent::Kind::unreadable, next.sequence});
+    home_.writer().record_event(consumer_, {ConsumerEvent::Kind::finished, next.sequence});
   } else {
     record_delivery(next);
     home_.writer().record_ack(consumer_, next.sequence);

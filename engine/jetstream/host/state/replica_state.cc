@@ -287,7 +287,7 @@ bool ReplicaState::execute(const EventStep& step) {
   if (step.event.kind == ConsumerEvent::Kind::keep_first_values) {
     open_read_pins();
   }
-  if (step.event.kind == ConsumerEvent::Kind::unreadable) {
+  if (step.event.kind == ConsumerEvent::Kind::finished) {
     finished_.assign(1, step.event.sequence);
     apply_retention(step.event.sequence);
   }
