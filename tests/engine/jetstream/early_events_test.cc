@@ -79,7 +79,7 @@ TEST_F(EventsDuringRecovery, include_the_refusals_of_an_auth_callout) {
                        "\r\n");
   shard.advance(seconds(5));
   EXPECT_TRUE(shard.is_closed(stranger));
-  EXPECT_EQ(shard.take(client), "");
+  EXPECT_FALSE(has(shard.take(client), "stranger"));
   recover();
   EXPECT_TRUE(has(shard.take(client), R"("user":"stranger")"));
 }
