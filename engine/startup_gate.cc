@@ -1,7 +1,10 @@
 #include "engine/startup_gate.h"
 
 #include <algorithm>
+#include <iterator>
 #include <type_traits>
+#include <utility>
+#include <vector>
 
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
 #include "engine/jetstream/catalogue/meta_group.h"
@@ -44,11 +47,28 @@ void StartupGate::begin() {
   }
 }
 
-// The account's imports may lead to its streams. Every lookup ends after the resolver's timeout.
-bool StartupGate::is_resolving_stream_account() const {
-  return std::ranges::any_of(directory_.open_requests(), [this](const std::string& account) {
-    return jetstream_.streams().find_account(account) != nullptr;
-  });
+// An account's imports may lead to its streams. Lookups can expire while they wait for each other,
+// so they are repeated in passes, until two passes in a row have resolved no account.
+bool StartupGate::continue_lookups() {
+  for (auto at = awaited_.begin(); at != awaited_.end();) {
+    at = directory_.is_requested(*at) ? std::next(at) : awaited_.erase(at);
+  }
+  if (!awaited_.empty()) {
+    return true;
+  }
+  std::vector<std::string> missing;
+  for (const auto& [name, account] : jetstream_.context().accounts.all()) {
+    if (jetstream_.streams().find_account(name) != nullptr && !directory_.is_ready(name)) {
+      missing.push_back(name);
+    }
+  }
+  idle_passes_ = missing.size() < std::exchange(missing_, missing.size()) ? 0 : idle_passes_ + 1;
+  for (const std::string& name : missing) {
+    if (idle_passes_ < 2 && directory_.request(name)) {
+      awaited_.insert(name);
+    }
+  }
+  return !awaited_.empty();
 }
 
 bool StartupGate::are_streams_starting() const {
@@ -58,9 +78,6 @@ bool StartupGate::are_streams_starting() const {
   const JetStreamContext& context = jetstream_.context();
   if (!starts_alone(step_.options->cluster)) {
     return step_.now < joining_deadline(context);
-  }
-  if (is_resolving_stream_account()) {
-    return true;
   }
   const Catalogue& catalogue = context.metadata->certain();
   if (step_.now >= context.serving_since + election_wait_max || catalogue.nodes().size() > 1) {
@@ -79,12 +96,13 @@ void StartupGate::end_round() {
   if (state_ != State::closed) {
     return;
   }
-  if (!are_streams_starting()) {
+  const bool is_alone = starts_alone(step_.options->cluster);
+  const bool is_serving = jetstream_.state() == JetStream::State::serving;
+  if (!are_streams_starting() && !(is_alone && is_serving && continue_lookups())) {
     state_ = State::open;
     step_.flow->open(startup_gate);
     tell_siblings();
-  } else if (!starts_alone(step_.options->cluster) &&
-             jetstream_.state() == JetStream::State::serving) {
+  } else if (!is_alone && is_serving) {
     // A long recovery has let requests pass, which other servers answered.
     step_.flow->close(startup_gate, joining_deadline(jetstream_.context()),
                       FlowControl::Scope::publishers);

@@ -6,6 +6,10 @@
 // Shard 0 opens the gate and tells the other shards, behind its streams' interest. See ADR 81.
 #pragma once
 
+#include <cstdint>
+#include <string>
+
+#include "engine/base/sorted.h"
 #include "engine/connections/connections.h"
 #include "engine/jetstream/jetstream.h"
 #include "engine/resolver/account_directory.h"
@@ -16,7 +20,7 @@ namespace rubus {
 class StartupGate {
  public:
   StartupGate(StepContext& step, JetStream& jetstream, Connections& connections,
-              const AccountDirectory& directory)
+              AccountDirectory& directory)
       : step_(step), jetstream_(jetstream), connections_(connections), directory_(directory) {}
 
   // In the first step.
@@ -27,13 +31,17 @@ class StartupGate {
 
  private:
   bool are_streams_starting() const;
-  bool is_resolving_stream_account() const;
+  // False once the accounts of the streams are resolved, or cannot be.
+  bool continue_lookups();
   void tell_siblings();
 
   StepContext& step_;
   JetStream& jetstream_;
   Connections& connections_;
-  const AccountDirectory& directory_;
+  AccountDirectory& directory_;
+  SortedSet<std::string> awaited_;  // the open lookups of this pass
+  std::size_t missing_ = SIZE_MAX;  // unresolved accounts before this pass
+  int idle_passes_ = 0;
   enum class State : std::uint8_t { unused, closed, open } state_ = State::unused;  // on shard 0
 };
 

@@ -55,7 +55,7 @@ class AccountDirectory {
   // Starts a lookup unless the account is valid. True: one is in progress.
   bool request(const std::string& key);
   void request_missing_exporters();
-  const SortedSet<std::string>& open_requests() const { return requested_; }
+  bool is_requested(const std::string& key) const { return requested_.contains(key); }
   bool has_new_requests() const { return !new_requests_.empty(); }
   std::vector<std::string> take_new_requests() { return std::exchange(new_requests_, {}); }
   // Valid, and no lookup of an account that it imports from is open.

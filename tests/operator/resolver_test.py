@@ -2,6 +2,7 @@
 
 import contextlib
 import http.server
+import itertools
 import os
 import signal
 import ssl
@@ -192,8 +193,9 @@ class Url(OperatorCase):
                                     self.issue(self.account, revocations={"*": now()}))
         self.assert_closed(client, "User Authentication Revoked")
 
-    def test_a_restart_holds_publishes_until_the_account_of_a_stream_is_fetched(self):
-        self.only_rubus()  # nats-server opens its port only then
+    def restart_with_importing_stream(self, answer):
+        """Returns a client of the exporter. `answer` maps the importer's JWT to its new page."""
+        self.only_rubus()  # nats-server opens its port only after the lookups
         resolver = self.start_resolver()
         exporter, shared = Key("A"), {"type": "stream", "subject": "s"}
         token = self.issue(self.account, limits=STORAGE,
@@ -203,16 +205,24 @@ class Url(OperatorCase):
         self.serve(self.jetstream(), resolver).wait_for("JetStream is ready")
         self.login(self.account).ask("$JS.API.STREAM.CREATE.S", {"name": "S", "subjects": ["s"]})
         self.server.stop()
-        published = threading.Event()
-        self.pages[self.account.public] = lambda: published.wait(sp.DEADLINE_S) and token
+        self.pages[self.account.public] = lambda: answer(token)
         self.serve(self.jetstream(), resolver).wait_for("JetStream is ready")
-        publisher, other = self.login(exporter), self.login(exporter)
+        return self.login(exporter)
+
+    def test_a_restart_holds_publishes_until_the_account_of_a_stream_is_fetched(self):
+        published, attempts = threading.Event(), itertools.count()
+        publisher = self.restart_with_importing_stream(
+            lambda token: published.wait(sp.DEADLINE_S) and token if next(attempts) else b"")
         publisher.send("PUB s 2\r\nhi\r\n")
-        other.run()  # the server has read the publish by now
+        self.login(self.system).run()  # the server has read the publish by now
         published.set()
         publisher.run()
         info = self.login(self.account).ask("$JS.API.STREAM.INFO.S")
         self.assertEqual(info["state"]["messages"], 1)
+
+    def test_an_account_that_cannot_be_fetched_does_not_hold_publishes_for_long(self):
+        publisher = self.restart_with_importing_stream(lambda _: b"")
+        self.assertEqual(publisher.run("SUB s 1", "PUB s 2", "hi"), ["MSG s 1 2", "hi"])
 
     def test_logins_fail_closed(self):
         self.serve("authorization {timeout: 10}", self.start_resolver())
