@@ -30,7 +30,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* repair_help =
-    "Usage: rubus repair DIR [--dry-run] [--to NEW_DIR] [--account [STREAM=]NAME]...\n\n"
+    "Usage: rubus repair DIR [--dry-run] [--to NEW_DIR] [--account [RECOVERED_N=]NAME]...\n\n"
     "Rebuilds the damaged store of a stopped standalone server and lists what is lost. DIR is its\n"
     "'store_dir'. Messages keep their sequences and consumers keep their positions. The original\n"
     "files move to jetstream/damaged.N, so the volume needs space for a copy of the messages.\n\n"
@@ -57,7 +57,7 @@ bool is_account_name(const std::string& text) {
 // False if the name is invalid, or if the same choice was made before.
 bool choose_account(const std::string& text, AccountChoices& choices) {
   const std::size_t equals = text.find('=');
-  if (!text.starts_with(recovered_prefix) || equals == std::string::npos) {
+  if (equals == std::string::npos) {
     return is_account_name(text) && !std::exchange(choices.others, text).has_value();
   }
   const std::string account = text.substr(equals + 1);

@@ -6,17 +6,13 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "io/repair/journal_salvage.h"
 
 namespace rubus::io {
 
-// A stream whose configuration is lost is named with this prefix and the number of its log.
-constexpr std::string_view recovered_prefix = "RECOVERED_";
-
-// The operator's accounts for such streams. Without a choice, the global account gets the stream.
+// The operator's accounts for streams whose configuration is lost. The default is the global one.
 struct AccountChoices {
   std::map<std::string, std::string> by_stream;
   std::optional<std::string> others;

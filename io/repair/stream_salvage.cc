@@ -17,7 +17,7 @@ EntryKind entry_kind_of(const StoredEntry& entry) {
 }
 
 StreamIdentity placeholder_identity(const AccountChoices& accounts, std::uint64_t log) {
-  const std::string name = std::string(recovered_prefix) + number_text(log);
+  const std::string name = "RECOVERED_" + number_text(log);
   StreamIdentity identity{
       accounts.account_of(name).value_or(std::string(global_account_name)), {}, {}};
   identity.config.name = name;

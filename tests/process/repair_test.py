@@ -102,7 +102,7 @@ class Repair(StoreCase):
         self.assertEqual(set(lost), {"owner", "third"})
         choice = ("--account", lost["owner"] + "=OWNER")
         self.assertIn(f"the account of {lost['third']} is lost", self.repair(*choice, code=1))
-        self.assertIn("'RECOVERED_99' is not", self.repair("--account", "RECOVERED_99=A", code=1))
+        self.assertIn("'S' is not a stream whose", self.repair("--account", "S=OWNER", code=1))
         self.repair(*choice, *choice, code=2)
         self.assertFalse(Path(self.place, "jetstream/damaged.1").exists())
         self.repair(*choice, "--account", "THIRD")
