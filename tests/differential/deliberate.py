@@ -234,7 +234,7 @@ CONSUMERS_DIVERGE = [Deliberate(reason, path, modelled, when, CONSUMERS) for rea
      lambda c: c.after('MAX_DELIVERIES|filter_subject|"interest"')),
     ("`deliver_policy: last` starts at the last stored message", PROGRESS,
      lambda c: c.after(REMOVAL, '"deliver_policy":"last"')),
-    ("Redeliveries follow the time of the last delivery or NAK", "^pull",
+    ("Redeliveries follow the times at which they became due", "^pull",
      lambda c: c.sent(r"ACK\.S\.\w\.[2-9]") and (
          c.after("-NAK|'wait'", "MSG.NEXT.*max_bytes") or
          len(deliveries(c.our_fields)) == len(deliveries(c.their_fields)) and (

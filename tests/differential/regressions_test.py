@@ -94,6 +94,16 @@ class Regressions(StreamCase):
     def test_a_new_filter_skips_no_job_of_a_work_queue(self):
         self.assertEqual(self.widen_after_an_idle_pull("workqueue"), (3, 3))
 
+    def test_a_pull_that_gets_a_redelivery_is_not_idle(self):
+        self.start()
+        self.create(self.client, replicas=1)
+        self.declare("s.quiet")
+        self.put("s.quiet")
+        self.request(self.client, self.fetch().reply, "-NAK", wait_s=sp.DEADLINE_S)
+        self.put("s.busy")
+        self.fetch()
+        self.assertEqual(self.declare("s.quiet", "s.busy")["num_pending"], 1)
+
     def test_a_new_filter_starts_after_the_last_heartbeat(self):
         self.start()
         self.create(self.client, replicas=1)
@@ -113,6 +123,14 @@ class Regressions(StreamCase):
         for job, ack in zip(jobs, ("+ACK", "+TERM"), strict=True):
             self.request(self.client, job.reply, ack, wait_s=sp.DEADLINE_S)
         self.assert_subjects("s.c.d", "s.e")
+
+    def test_a_full_account_acknowledges_what_an_interest_stream_discards(self):
+        self.start("accounts { A { jetstream: {max_file: 10}, users: [{user: a, password: a}] } }",
+                   "a")
+        self.create(self.client, replicas=1, retention="interest")
+        self.declare("s.wanted")
+        self.assertEqual(self.put("s.other"), {"stream": "S", "seq": 1})
+        self.assertEqual(self.put("s.wanted")["error"]["err_code"], 10002)
 
     def test_equal_inboxes_of_two_accounts_get_their_own_replies(self):
         self.start("accounts { A { jetstream: on, users: [{user: a, password: a}] }\n"

@@ -67,9 +67,8 @@ void ConsumerHost::note_activity() {
 
 // A client is ready for a message. See ADR 181.
 void ConsumerHost::note_search() {
-  const UnreadMessages& unread = consumer_->unread();
-  if (unread.size() == 0 && !unread.is_counting() && consumer_->pending().room() > 0 &&
-      !is_paused()) {
+  if (!consumer_->has_next() && !consumer_->unread().is_counting() &&
+      consumer_->pending().room() > 0 && !is_paused()) {
     searched_to_ = home_.committed();
   }
 }
@@ -323,7 +322,7 @@ bool ConsumerHost::on_timer() {
     consumer_->pending().collect_due(now());
   }
   pulls_.on_timer();
-  if (push_.next_due() <= now() && is_bound()) {
+  if (push_.next_due() <= now() && is_bound() && push_.is_window_open()) {
     note_search();
   }
   push_.on_timer();

@@ -377,8 +377,9 @@ PublishVerdict PublishAdmission::judge(const MessageView& message, const Publish
   }
   const std::size_t id_bytes =
       headers.message_id.empty() ? 0 : DuplicateWindow::cost_of(headers.message_id);
-  if (std::optional<ApiError> error =
-          check_resources(message, stream_.size_of(message), id_bytes)) {
+  if (std::optional<ApiError> error = check_resources(message, stream_.size_of(message), id_bytes);
+      error.has_value() && !(*error == api_errors::account_resources_exceeded &&
+                             host_.writer().discards(message, headers))) {
     return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
   }
   const std::uint64_t sequence = host_.writer().store(message, headers, source);

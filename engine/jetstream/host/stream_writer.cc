@@ -99,16 +99,19 @@ std::uint64_t StreamWriter::store(const MessageView& message, const PublishHeade
   return store_one(message, headers, source);
 }
 
+bool StreamWriter::discards(const MessageView& message, const PublishHeaders& headers) const {
+  const StreamConfig& config = state_.stream().config();
+  return config.retention == Retention::interest && !state_.consumers().wants(message.subject) &&
+         !(config.allow_schedules && !headers.scheduler.empty());
+}
+
 std::uint64_t StreamWriter::store_one(const MessageView& message, const PublishHeaders& headers,
                                       const Slice* source) {
-  const Stream& stream = state_.stream();
   const std::uint64_t sequence = state_.last_sequence() + 1;
   if (!headers.time_to_live.empty() && store_with_raised_ttl(message, headers)) [[unlikely]] {
     return sequence;
   }
-  if (stream.config().retention == Retention::interest &&
-      !state_.consumers().wants(message.subject) &&
-      !(stream.config().allow_schedules && !headers.scheduler.empty())) {
+  if (discards(message, headers)) {
     skip_unwanted(message.time, headers.message_id);
     state_.backlog().note_sequence(sequence);
     return sequence;

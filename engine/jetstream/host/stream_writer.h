@@ -60,6 +60,8 @@ class StreamWriter {
   }
   // The wall clock has just jumped forward by `jump`, which has not aged any message id.
   void shift_message_ids(Duration jump);
+  // Whether store() would only advance the sequence, because no consumer wants the message.
+  bool discards(const MessageView& message, const PublishHeaders& headers) const;
   // Returns the sequence. `source` is the buffer that holds the body, or null to copy it.
   std::uint64_t store(const MessageView& message, const PublishHeaders& headers,
                       const Slice* source);

@@ -16,6 +16,7 @@ class Pending:
     since: int  # the time of the last delivery, NAK or +WPI
     delay: int | None = None  # of a NAK
     is_queued: bool = False  # for redelivery
+    due: int = 0  # when it was queued, by the timeout of that time
 
 
 @dataclasses.dataclass(eq=False)
@@ -85,7 +86,7 @@ class Consumer:
 
     def queued(self):
         return sorted((sequence for sequence, each in self.pending.items() if each.is_queued),
-                      key=lambda sequence: (self.pending[sequence].since, sequence))
+                      key=lambda sequence: (self.pending[sequence].due, sequence))
 
     def needs(self, sequence):
         return self.wants(self.stream.messages[sequence].subject) and (
@@ -172,7 +173,7 @@ class Consumer:
             return False
         if kind == "-NAK" and entry:
             entry.since, entry.delay = self.client.now, json.loads(detail)["delay"] if detail else 0
-            entry.is_queued = not entry.delay
+            entry.is_queued, entry.due = not entry.delay, self.client.now
             self.announce("MSG_NAKED", **named)
         elif kind == "+WPI" and entry and not entry.is_queued:
             entry.since, entry.delay = self.client.now, None
@@ -200,6 +201,7 @@ class Consumer:
         self.is_pinned, self.searched = False, 0
         for entry in self.pending.values():
             entry.is_queued = entry.is_queued and self.deadline(entry) <= self.client.now
+            entry.due = self.deadline(entry)
 
     def give_up_if_last(self, sequence):
         entry = self.pending[sequence]
@@ -213,6 +215,7 @@ class Consumer:
         now = self.client.now
         for sequence, entry in sorted(self.pending.items()):
             if not entry.is_queued and self.deadline(entry) <= now:
+                entry.due = self.deadline(entry)
                 entry.is_queued = not self.give_up_if_last(sequence)
         for pull in [each for each in self.pulls if each.expires <= now]:
             self.end(pull, "408 Request Timeout")
@@ -251,7 +254,7 @@ class Consumer:
         if status := self.refusal(request):
             self.client.send_status(inbox, status, {})
         else:
-            if not self.undelivered() and self.has_capacity() and not self.is_paused():
+            if self.has_capacity() and not (self.undelivered() + self.queued() or self.is_paused()):
                 self.searched = self.stream.last
             self.enqueue(Pull(inbox, request, request["batch"], request.get("max_bytes", 0),
                               self.client.now + request.get("expires", math.inf)))
