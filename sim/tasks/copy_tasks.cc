@@ -384,6 +384,25 @@ void drain_a_trickle(TaskWorld& world) {
   require(number_in(info, "messages") <= 20, "copied messages stay in a work queue: " + info);
 }
 
+// The destination has space for only some of the jobs, which are small or fill the link's queue.
+void drain_into_a_full_stream(TaskWorld& world) {
+  constexpr std::uint64_t jobs = 40;
+  const std::uint64_t capacity = 1 + world.random().below(jobs - 1);
+  world.create_stream("S", R"(,"retention":"workqueue")");
+  store_large_messages(world, jobs, one_in(world, 2) ? 10 : 10'000);
+  configure_hub(world, "CREATE",
+                R"("sources":[{"name":"S"}],"discard":"new","max_msgs":)" + number_text(capacity));
+  if (world.nodes().size() > 1 && one_in(world, 2)) {
+    world.wait(milliseconds(draw(world, 1500)));
+    world.ask("$JS.API.STREAM.LEADER.STEPDOWN.ALL", {});
+  }
+  world.wait(seconds(15));
+  require(number_in(ask_hub(world, "INFO"), "messages") == capacity, "the copy is not full");
+  const std::string info = world.api("STREAM.INFO.S");
+  require(number_in(info, "messages") == jobs - capacity,
+          "a work queue does not keep exactly the jobs that were not copied: " + info);
+}
+
 // ALL refuses the messages of the interest stream S while `is_stalled`.
 std::string copy_config(const std::vector<std::string>& filters, bool is_stalled) {
   std::string sources;
@@ -447,49 +466,51 @@ void replace_an_absent_copy(TaskWorld& world) {
 }  // namespace
 
 std::vector<Task> copy_tasks() {
-  return {{.name = "copies/updates",
-           .play = update_sources_and_origins,
-           .nodes = {2, 4},
-           .has_random_faults = false,
-           .configure = add_edge},
-          {.name = "copies/slow_leaf",
-           .play = copy_over_a_slow_leaf_link,
-           .nodes = {2, 4},
-           .store_mib = 32,
-           .memory_mib = 128,
-           .has_random_faults = false,
-           .configure = add_edge},
-          {.name = "copies/long_backlog",
-           .play = keep_a_leaf_link_full,
-           .nodes = {2},
-           .memory_mib = 128,
-           .has_random_faults = false,
-           .configure = add_quiet_edge},
-          {.name = "copies/slow_route",
-           .play = catch_up_over_a_slow_route,
-           .nodes = {3},
-           .store_mib = 8,
-           .memory_mib = 128,
-           .has_random_faults = false,
-           .configure = prepare_slow_links},
-          {.name = "copies/large_frames",
-           .play = replicate_large_frames,
-           .nodes = {3},
-           .store_mib = 32,
-           .memory_mib = 128,
-           .has_random_faults = false,
-           .configure = prepare_slow_links},
-          {.name = "copies/lost_deletion",
-           .play = lose_a_deletion,
-           .nodes = {3},
-           .has_random_faults = false},
-          {.name = "copies/regrouped", .play = regroup_sources, .has_random_faults = false},
-          {.name = "copies/successor",
-           .play = replace_an_absent_copy,
-           .nodes = {3},
-           .has_random_faults = false},
-          {.name = "copies/trickle", .play = drain_a_trickle, .has_random_faults = false},
-          {.name = "copies/backups", .play = back_up_at_random_points}};
+  return {
+      {.name = "copies/updates",
+       .play = update_sources_and_origins,
+       .nodes = {2, 4},
+       .has_random_faults = false,
+       .configure = add_edge},
+      {.name = "copies/slow_leaf",
+       .play = copy_over_a_slow_leaf_link,
+       .nodes = {2, 4},
+       .store_mib = 32,
+       .memory_mib = 128,
+       .has_random_faults = false,
+       .configure = add_edge},
+      {.name = "copies/long_backlog",
+       .play = keep_a_leaf_link_full,
+       .nodes = {2},
+       .memory_mib = 128,
+       .has_random_faults = false,
+       .configure = add_quiet_edge},
+      {.name = "copies/slow_route",
+       .play = catch_up_over_a_slow_route,
+       .nodes = {3},
+       .store_mib = 8,
+       .memory_mib = 128,
+       .has_random_faults = false,
+       .configure = prepare_slow_links},
+      {.name = "copies/large_frames",
+       .play = replicate_large_frames,
+       .nodes = {3},
+       .store_mib = 32,
+       .memory_mib = 128,
+       .has_random_faults = false,
+       .configure = prepare_slow_links},
+      {.name = "copies/lost_deletion",
+       .play = lose_a_deletion,
+       .nodes = {3},
+       .has_random_faults = false},
+      {.name = "copies/regrouped", .play = regroup_sources, .has_random_faults = false},
+      {.name = "copies/successor",
+       .play = replace_an_absent_copy,
+       .nodes = {3},
+       .has_random_faults = false},
+      {.name = "copies/trickle", .play = drain_a_trickle, .has_random_faults = false},
+      {.name = "copies/full_stream", .play = drain_into_a_full_stream, .has_random_faults = false},
+      {.name = "copies/backups", .play = back_up_at_random_points}};
 }
 
 }  // namespace rubus::sim

@@ -21,6 +21,8 @@ constexpr Duration probe_interval = seconds(4);
 constexpr Duration probing_max = seconds(300);
 constexpr Duration refused_copy_retry = milliseconds(100);
 constexpr Duration refused_copy_patience = seconds(1);
+// Includes the heartbeat with which the origin asks for an acknowledgement.
+constexpr Duration unacknowledged_copy_patience = seconds(3);
 constexpr Duration dropped_copy_retry = seconds(3);
 constexpr Duration reused_sequence_retry = seconds(10);
 constexpr std::size_t inbox_token_size = 12;
@@ -236,6 +238,7 @@ void SourceLink::store_queued() {
     refused_since_ = Instant::never();
     error_.reset();
     context_.step.work.charge(copy_work);
+    stored_sequence_ = queue_.front().sequence;
     queue_.pop();
   }
   writer_.save_position();
@@ -264,7 +267,9 @@ void SourceLink::stop_at_reused_sequence() {
 void SourceLink::release_refused() {
   const MemoryBudget& memory = context_.step.memory;
   refused_since_ = std::min(refused_since_, now());
-  const bool is_stuck = queue_.is_long() && now() >= refused_since_ + refused_copy_patience;
+  const bool is_stuck =
+      queue_.is_long() && is_refused_for(has_unacknowledged_copies() ? unacknowledged_copy_patience
+                                                                     : refused_copy_patience);
   const std::size_t before = queue_.size();
   if (before > 1 && (is_stuck || memory.is_loaded())) {
     queue_.keep_only_front();
@@ -282,9 +287,25 @@ void SourceLink::release_refused() {
   }
 }
 
+bool SourceLink::is_refused_for(Duration time) const {
+  return refused_since_ != Instant::never() && now() >= refused_since_ + time;
+}
+
+bool SourceLink::has_unacknowledged_copies() const {
+  return may_be_durable_ && deliveries_ > acknowledged_ + queue_.size();
+}
+
 void SourceLink::reply_to_flow_control() {
-  if (!flow_reply_.has_value() || deliveries_ - queue_.size() < flow_reply_->deliveries) {
+  if (!flow_reply_.has_value()) {
     return;
+  }
+  if (const std::uint64_t stored = deliveries_ - queue_.size(); stored < flow_reply_->deliveries) {
+    if (!is_refused_for(refused_copy_patience) || !has_unacknowledged_copies()) {
+      return;
+    }
+    // The origin would keep the copies before the refused message, and could fill up with them.
+    flow_reply_->deliveries = stored;
+    flow_reply_->sequence = stored_sequence_;
   }
   if (!flow_reply_->index.has_value()) {
     replica_.flush_lazy_entries();
@@ -295,6 +316,7 @@ void SourceLink::reply_to_flow_control() {
     return;
   }
   const FlowReply reply = *std::exchange(flow_reply_, std::nullopt);
+  acknowledged_ = reply.deliveries;
   const std::string headers =
       set_header(set_header({}, "Nats-Last-Consumer", number_text(reply.deliveries)),
                  "Nats-Last-Stream", number_text(reply.sequence));
@@ -312,7 +334,7 @@ void SourceLink::disconnect() {
   probe_reply_.clear();
   state_ = State::idle;
   client_.back_off();
-  deliveries_ = delivered_sequence_ = 0;
+  deliveries_ = delivered_sequence_ = acknowledged_ = 0;
   stalls_ = 0;
   is_broken_ = is_legacy_ = false;
   flow_reply_.reset();

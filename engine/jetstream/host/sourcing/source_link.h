@@ -64,6 +64,8 @@ class SourceLink {
   void store_queued();
   void stop_at_reused_sequence();
   void release_refused();
+  bool is_refused_for(Duration time) const;
+  bool has_unacknowledged_copies() const;
   void reply_to_flow_control();
   void disconnect();
   void fail(ApiError error);
@@ -88,8 +90,10 @@ class SourceLink {
   std::string deliver_subject_;
   std::optional<OriginResponse> response_;
 
-  std::uint64_t deliveries_ = 0;  // accepted on this connection
+  std::uint64_t deliveries_ = 0;    // accepted on this connection
+  std::uint64_t acknowledged_ = 0;  // of those, by a flow control reply
   std::uint64_t delivered_sequence_ = 0;
+  std::uint64_t stored_sequence_ = 0;  // in the origin, of the last delivery that left the queue
   bool is_broken_ = false;
   Duration quiet_max_;       // before the first probe
   std::string probe_reply_;  // empty unless the consumer has been silent since the first probe
