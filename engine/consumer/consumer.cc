@@ -272,9 +272,8 @@ void Consumer::reset(const ConsumerEvent& event) {
   }
 }
 
-// A new filter selects its values from the last delivery on. A reset looks like a new
-// consumer here, so values can repeat after one; that is safer than skipping those of a new
-// consumer.
+// A new filter selects its values from the last delivery on. A reset looks like a new consumer
+// here, so values can repeat after one; that is safer than skipping those of a new consumer.
 void Consumer::reselect() {
   if (delivered_.consumer == 0 && deferred_.empty()) {
     unread_.reselect_from(1);
