@@ -388,8 +388,9 @@ void drain_a_trickle(TaskWorld& world) {
 void drain_into_a_full_stream(TaskWorld& world) {
   constexpr std::uint64_t jobs = 40;
   const std::uint64_t capacity = 1 + world.random().below(jobs - 1);
+  const bool is_large = one_in(world, 2);
   world.create_stream("S", R"(,"retention":"workqueue")");
-  store_large_messages(world, jobs, one_in(world, 2) ? 10 : 10'000);
+  store_large_messages(world, jobs, is_large ? 10'000 : 10);
   configure_hub(world, "CREATE",
                 R"("sources":[{"name":"S"}],"discard":"new","max_msgs":)" + number_text(capacity));
   if (world.nodes().size() > 1 && one_in(world, 2)) {
@@ -401,6 +402,17 @@ void drain_into_a_full_stream(TaskWorld& world) {
   const std::string info = world.api("STREAM.INFO.S");
   require(number_in(info, "messages") == jobs - capacity,
           "a work queue does not keep exactly the jobs that were not copied: " + info);
+  if (is_large) {
+    return;  // the link has disconnected, and waits for its backoff
+  }
+  // A worker now frees two places a second.
+  const std::uint64_t finished = std::min<std::uint64_t>(jobs - capacity - 1, 16);
+  for (std::uint64_t sequence = 1; sequence <= finished; ++sequence) {
+    world.api("STREAM.MSG.DELETE.ALL", R"({"seq":)" + number_text(sequence) + "}");
+    world.wait(milliseconds(500));
+  }
+  require(number_in(world.api("STREAM.INFO.S"), "messages") <= jobs - capacity - finished + 8,
+          "a work queue keeps the jobs that a slow worker has finished");
 }
 
 // ALL refuses the messages of the interest stream S while `is_stalled`.

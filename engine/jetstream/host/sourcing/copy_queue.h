@@ -27,6 +27,7 @@ class CopyQueue {
 
   bool empty() const { return copies_.empty(); }
   std::size_t size() const { return copies_.size(); }
+  std::size_t bytes() const { return bytes_; }
   // A little always fits, so that every source makes progress.
   bool is_full() const {
     const std::uint64_t bytes = bytes_ + charge_.bytes();

@@ -108,7 +108,8 @@ bool SourceLink::accept_status(std::string_view headers, std::string_view reply)
   const bool is_known = flow_reply_.has_value() && flow_reply_->subject == reply;
   if (!is_known && reply.starts_with("$JS.FC.") && reply.size() < 1024 &&
       reply.find_first_of(" \t\r\n") == std::string_view::npos) {
-    flow_reply_ = FlowReply{std::string(reply), deliveries_, delivered_sequence_, std::nullopt};
+    flow_reply_ =
+        FlowReply{std::string(reply), deliveries_, delivered_sequence_, now(), std::nullopt};
   }
   return true;
 }
@@ -295,12 +296,21 @@ bool SourceLink::has_unacknowledged_copies() const {
   return may_be_durable_ && deliveries_ > acknowledged_ + queue_.size();
 }
 
+// A reply lets the origin send another window. If the stream still accepts a copy now and then, a
+// large queue therefore has to shrink first.
+bool SourceLink::may_reply_in_part(const FlowReply& reply) const {
+  constexpr std::size_t queued_bytes_max = std::size_t{2} << 20U;
+  return is_refused_for(refused_copy_patience) ||
+         (is_refused_for({}) && queue_.bytes() <= queued_bytes_max &&
+          now() >= reply.requested_at + refused_copy_patience);
+}
+
 void SourceLink::reply_to_flow_control() {
   if (!flow_reply_.has_value()) {
     return;
   }
   if (const std::uint64_t stored = deliveries_ - queue_.size(); stored < flow_reply_->deliveries) {
-    if (!is_refused_for(refused_copy_patience) || !has_unacknowledged_copies()) {
+    if (!has_unacknowledged_copies() || !may_reply_in_part(*flow_reply_)) {
       return;
     }
     // The origin would keep the copies before the refused message, and could fill up with them.

@@ -50,6 +50,7 @@ class SourceLink {
     std::string subject;
     std::uint64_t deliveries = 0;
     std::uint64_t sequence = 0;
+    Instant requested_at;
     std::optional<std::uint64_t> index;  // of the log, once they are stored
   };
 
@@ -66,6 +67,7 @@ class SourceLink {
   void release_refused();
   bool is_refused_for(Duration time) const;
   bool has_unacknowledged_copies() const;
+  bool may_reply_in_part(const FlowReply& reply) const;
   void reply_to_flow_control();
   void disconnect();
   void fail(ApiError error);
