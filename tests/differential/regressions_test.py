@@ -132,6 +132,14 @@ class Regressions(StreamCase):
         self.assertEqual(self.put("s.other"), {"stream": "S", "seq": 1})
         self.assertEqual(self.put("s.wanted")["error"]["err_code"], 10002)
 
+    def test_a_full_account_copies_what_an_interest_stream_discards(self):
+        self.start("accounts { A { jetstream: {max_file: 10, max_mem: 1M}, "
+                   "users: [{user: a, password: a}] } }", "a")
+        self.create(self.client, "O", replicas=1, storage="memory")
+        self.put("o.other")
+        self.create(self.client, replicas=1, retention="interest", sources=[{"name": "O"}])
+        self.ask(self.client, "STREAM.INFO.S", until=lambda info: info["state"]["last_seq"] == 1)
+
     def test_equal_inboxes_of_two_accounts_get_their_own_replies(self):
         self.start("accounts { A { jetstream: on, users: [{user: a, password: a}] }\n"
                    "B { jetstream: on, users: [{user: b, password: b}] } }", "a")

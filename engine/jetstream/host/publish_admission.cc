@@ -377,9 +377,7 @@ PublishVerdict PublishAdmission::judge(const MessageView& message, const Publish
   }
   const std::size_t id_bytes =
       headers.message_id.empty() ? 0 : DuplicateWindow::cost_of(headers.message_id);
-  if (std::optional<ApiError> error = check_resources(message, stream_.size_of(message), id_bytes);
-      error.has_value() && !(*error == api_errors::account_resources_exceeded &&
-                             host_.writer().discards(message, headers))) {
+  if (std::optional<ApiError> error = check_message(message, headers, id_bytes)) {
     return {PublishVerdict::Kind::refuse, 0, std::move(*error)};
   }
   const std::uint64_t sequence = host_.writer().store(message, headers, source);
@@ -406,6 +404,17 @@ std::optional<ApiError> PublishAdmission::check_resources(const MessageView& fir
   }
   bytes = growth_of(stream_.config(), stream_.bytes(), bytes);
   return judge_room(context_, host_.streams(), stream_.config(), bytes);
+}
+
+std::optional<ApiError> PublishAdmission::check_message(const MessageView& message,
+                                                        const PublishHeaders& headers,
+                                                        std::size_t id_bytes) {
+  std::optional<ApiError> error = check_resources(message, stream_.size_of(message), id_bytes);
+  if (error == api_errors::account_resources_exceeded &&
+      host_.writer().discards(message, headers)) {
+    error.reset();
+  }
+  return error;
 }
 
 bool PublishAdmission::has_storage_for(std::uint64_t bytes) const {

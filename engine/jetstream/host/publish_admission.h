@@ -50,6 +50,9 @@ class PublishAdmission {
                                           std::size_t id_bytes);
   // The same without the limits of memory.
   bool has_storage_for(std::uint64_t bytes) const;
+  // check_resources() for one message. A full account accepts one that the stream will discard.
+  std::optional<ApiError> check_message(const MessageView& message, const PublishHeaders& headers,
+                                        std::size_t id_bytes);
   // False while new messages have to wait for a commit, a checkpoint or the next step.
   bool is_open() const;
   // The same, but also for a stream that is being restored.

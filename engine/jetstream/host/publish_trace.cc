@@ -16,15 +16,15 @@ bool trace_stream_publish(StreamHost* host, WallTime now, const PublishCommand& 
   message.subject = host->admission().stored_subject(publish.subject);
   message.body = publish.body;
   message.header_size = publish.header_size;
-  const PublishVerdict verdict = stream.judge(message, read_publish_headers(message.headers()));
+  const PublishHeaders headers = read_publish_headers(message.headers());
+  const PublishVerdict verdict = stream.judge(message, headers);
   std::string error;
   if (verdict.kind == PublishVerdict::Kind::duplicate) {
     error = "msgid is duplicate";
   } else if (verdict.kind == PublishVerdict::Kind::refuse) {
     error = verdict.error.description;
   } else if (host->admission().is_open()) {
-    if (const auto refusal =
-            host->admission().check_resources(message, stream.size_of(message), 0)) {
+    if (const auto refusal = host->admission().check_message(message, headers, 0)) {
       error = refusal->description;
     }
   }

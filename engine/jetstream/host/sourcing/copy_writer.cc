@@ -197,9 +197,8 @@ std::optional<ApiError> CopyWriter::admit_and_store(const QueuedCopy& copy) {
   }
   const bool keeps_id =
       !headers.message_id.empty() && stream.config().duplicate_window > Duration();
-  if (auto error =
-          admission_.check_resources(message, stream.size_of(message),
-                                     keeps_id ? DuplicateWindow::cost_of(headers.message_id) : 0)) {
+  if (auto error = admission_.check_message(
+          message, headers, keeps_id ? DuplicateWindow::cost_of(headers.message_id) : 0)) {
     return error;
   }
   const std::uint64_t sequence = is_mirror_ ? copy.sequence : stream.last_sequence() + 1;
