@@ -232,7 +232,7 @@ void Engine::end_step() {
   const Instant next_step = context_.now + nanoseconds(1);
   output.wake_at = std::min(
       {std::max(context_.timers.next(), next_step), jetstream_.wake_at(), departure_.wake_at(),
-       flow_.wake_at(), logins_.wake_at(),
+       flow_.wake_at(), logins_.wake_at(), startup_gate_.wake_at(),
        operator_mode_ != nullptr ? operator_mode_->wake_at() : Instant::never(),
        latency_->wake_at(), pause_notices_.wake_at(), std::max(mqtt_state_.wake_at(), next_step),
        context_.slices.empty() ? Instant::never() : next_step});

@@ -22,6 +22,8 @@ constexpr Duration recovery_wait_max = seconds(60);
 constexpr Duration election_wait_max = seconds(3);
 // For its store, and again for the meta leader: clients give up on a request after 5 s.
 constexpr Duration member_wait_max = seconds(2);
+// The fetches of expired lookups end meanwhile. Their failures would end the next pass.
+constexpr Duration lookup_pause = milliseconds(250);
 
 bool starts_alone(const ClusterOptions& cluster) {
   return !cluster.enabled || cluster.jetstream_peers == 1;
@@ -50,6 +52,9 @@ void StartupGate::begin() {
 // An account's imports may lead to its streams. Lookups can expire while they wait for each other,
 // so they are repeated in passes, until two passes in a row have resolved no account.
 bool StartupGate::continue_lookups() {
+  if (!awaited_.empty()) {
+    next_pass_at_ = step_.now + lookup_pause;
+  }
   for (auto at = awaited_.begin(); at != awaited_.end();) {
     at = directory_.is_requested(*at) ? std::next(at) : awaited_.erase(at);
   }
@@ -61,6 +66,9 @@ bool StartupGate::continue_lookups() {
     if (jetstream_.streams().find_account(name) != nullptr && !directory_.is_ready(name)) {
       missing.push_back(name);
     }
+  }
+  if (!missing.empty() && step_.now < next_pass_at_) {
+    return true;
   }
   idle_passes_ = missing.size() < std::exchange(missing_, missing.size()) ? 0 : idle_passes_ + 1;
   for (const std::string& name : missing) {

@@ -26,6 +26,7 @@ class StartupGate {
   // In the first step.
   void begin();
   void end_round();
+  Instant wake_at() const { return next_pass_at_ > step_.now ? next_pass_at_ : Instant::never(); }
   // For a shard whose link opens after the gate did.
   void on_sibling_opened() { tell_siblings(); }
 
@@ -42,6 +43,7 @@ class StartupGate {
   SortedSet<std::string> awaited_;  // the open lookups of this pass
   std::size_t missing_ = SIZE_MAX;  // unresolved accounts before this pass
   int idle_passes_ = 0;
+  Instant next_pass_at_;
   enum class State : std::uint8_t { unused, closed, open } state_ = State::unused;  // on shard 0
 };
 

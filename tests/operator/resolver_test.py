@@ -7,6 +7,7 @@ import os
 import signal
 import ssl
 import threading
+import time
 from pathlib import Path
 
 from claims import Key, account_jwt, encode, now, operator_jwt
@@ -217,6 +218,16 @@ class Url(OperatorCase):
         self.login(self.system).run()  # the server has read the publish by now
         published.set()
         publisher.run()
+        info = self.login(self.account).ask("$JS.API.STREAM.INFO.S")
+        self.assertEqual(info["state"]["messages"], 1)
+
+    def test_a_restart_outlasts_a_short_failure_of_the_resolver(self):
+        attempts = []
+
+        def answer(token):
+            attempts.append(time.monotonic())
+            return token if attempts[-1] > attempts[0] + 0.2 else b""
+        self.restart_with_importing_stream(answer).run("PUB s 2", "hi")
         info = self.login(self.account).ask("$JS.API.STREAM.INFO.S")
         self.assertEqual(info["state"]["messages"], 1)
 
