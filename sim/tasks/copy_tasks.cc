@@ -391,19 +391,29 @@ void drain_into_a_full_stream(TaskWorld& world) {
   const bool is_large = one_in(world, 2);
   world.create_stream("S", R"(,"retention":"workqueue")");
   store_large_messages(world, jobs, is_large ? 10'000 : 10);
-  configure_hub(world, "CREATE",
-                R"("sources":[{"name":"S"}],"discard":"new","max_msgs":)" + number_text(capacity));
-  if (world.nodes().size() > 1 && one_in(world, 2)) {
-    world.wait(milliseconds(draw(world, 1500)));
-    world.ask("$JS.API.STREAM.LEADER.STEPDOWN.ALL", {});
+  const std::int64_t heartbeat = one_in(world, 3) ? 5 : 1;  // seconds; 1 in a source's own consumer
+  std::string source = R"({"name":"S")";
+  if (heartbeat > 1) {
+    world.api("CONSUMER.CREATE.S.C",
+              R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"flow_control",)"
+              R"("deliver_subject":"copies","flow_control":true,"idle_heartbeat":5000000000}})");
+    source += R"(,"consumer":{"name":"C","deliver_subject":"copies"})";
   }
-  world.wait(seconds(15));
+  configure_hub(
+      world, "CREATE",
+      R"("sources":[)" + source + R"(}],"discard":"new","max_msgs":)" + number_text(capacity));
+  if (world.nodes().size() > 1 && !one_in(world, 3)) {
+    world.wait(milliseconds(draw(world, 1500)));
+    world.ask(std::string("$JS.API.STREAM.LEADER.STEPDOWN.") + (one_in(world, 2) ? "ALL" : "S"),
+              {});
+  }
+  world.wait(seconds(15 * heartbeat));
   require(number_in(ask_hub(world, "INFO"), "messages") == capacity, "the copy is not full");
   const std::string info = world.api("STREAM.INFO.S");
   require(number_in(info, "messages") == jobs - capacity,
           "a work queue does not keep exactly the jobs that were not copied: " + info);
-  if (is_large) {
-    return;  // the link has disconnected, and waits for its backoff
+  if (is_large || heartbeat > 1) {
+    return;  // the link waits for its backoff, or for a heartbeat
   }
   // A worker now frees two places a second.
   const std::uint64_t finished = std::min<std::uint64_t>(jobs - capacity - 1, 16);

@@ -21,8 +21,6 @@ constexpr Duration probe_interval = seconds(4);
 constexpr Duration probing_max = seconds(300);
 constexpr Duration refused_copy_retry = milliseconds(100);
 constexpr Duration refused_copy_patience = seconds(1);
-// Includes the heartbeat with which the origin asks for an acknowledgement.
-constexpr Duration unacknowledged_copy_patience = seconds(3);
 constexpr Duration dropped_copy_retry = seconds(3);
 constexpr Duration reused_sequence_retry = seconds(10);
 constexpr std::size_t inbox_token_size = 12;
@@ -120,6 +118,11 @@ void SourceLink::run() {
   }
   store_queued();
   reply_to_flow_control();
+  if (must_acknowledge_again()) {
+    pending_ += queue_.size();
+    queue_.clear();
+    is_broken_ = state_ != State::idle;
+  }
   if (is_broken_) {
     disconnect();
   } else if (state_ == State::streaming && client_.is_due()) {
@@ -160,6 +163,7 @@ void SourceLink::request() {
   client_.listen(reply, [this](const PublishCommand& publish) { on_message(publish); });
   request_subject_ = message.subject;
   state_ = State::requesting;
+  has_advanced_ = false;
   client_.await_answer();
   if (!has_safe_api_prefix(source_)) {
     fail(setup_error("the external api prefix is a reserved subject"));
@@ -240,6 +244,7 @@ void SourceLink::store_queued() {
     error_.reset();
     context_.step.work.charge(copy_work);
     stored_sequence_ = queue_.front().sequence;
+    has_advanced_ = true;
     queue_.pop();
   }
   writer_.save_position();
@@ -268,9 +273,10 @@ void SourceLink::stop_at_reused_sequence() {
 void SourceLink::release_refused() {
   const MemoryBudget& memory = context_.step.memory;
   refused_since_ = std::min(refused_since_, now());
+  // The origin may ask for an acknowledgement only with its next heartbeat.
   const bool is_stuck =
-      queue_.is_long() && is_refused_for(has_unacknowledged_copies() ? unacknowledged_copy_patience
-                                                                     : refused_copy_patience);
+      queue_.is_long() &&
+      is_refused_for(has_unacknowledged_copies() ? quiet_max_ : refused_copy_patience);
   const std::size_t before = queue_.size();
   if (before > 1 && (is_stuck || memory.is_loaded())) {
     queue_.keep_only_front();
@@ -294,6 +300,16 @@ bool SourceLink::is_refused_for(Duration time) const {
 
 bool SourceLink::has_unacknowledged_copies() const {
   return may_be_durable_ && deliveries_ > acknowledged_ + queue_.size();
+}
+
+// The origin keeps the stored copies if a reply missed its leader, or if the connection ended
+// first. A new connection gets them again. Only one whose first delivery is refused proves there
+// are none.
+bool SourceLink::must_acknowledge_again() const {
+  const Duration patience = quiet_max_ * 2;
+  return may_be_durable_ && has_advanced_ && !queue_.empty() &&
+         (state_ == State::idle ? is_refused_for({}) && now() >= client_.due() + patience
+                                : is_refused_for(patience));
 }
 
 // A reply lets the origin send another window. If the stream still accepts a copy now and then, a

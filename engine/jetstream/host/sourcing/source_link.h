@@ -67,6 +67,7 @@ class SourceLink {
   void release_refused();
   bool is_refused_for(Duration time) const;
   bool has_unacknowledged_copies() const;
+  bool must_acknowledge_again() const;
   bool may_reply_in_part(const FlowReply& reply) const;
   void reply_to_flow_control();
   void disconnect();
@@ -96,6 +97,7 @@ class SourceLink {
   std::uint64_t acknowledged_ = 0;  // of those, by a flow control reply
   std::uint64_t delivered_sequence_ = 0;
   std::uint64_t stored_sequence_ = 0;  // in the origin, of the last delivery that left the queue
+  bool has_advanced_ = false;          // a copy has left the queue since the last request
   bool is_broken_ = false;
   Duration quiet_max_;       // before the first probe
   std::string probe_reply_;  // empty unless the consumer has been silent since the first probe
