@@ -9,6 +9,7 @@
 #include "engine/base/scratch_text.h"
 #include "engine/base/text_number.h"
 #include "engine/text/go_text.h"
+#include "engine/text/json_members.h"
 
 namespace rubus {
 
@@ -28,7 +29,7 @@ std::optional<Duration> read_delay(std::string_view text) {
   std::string key;
   json.begin_object();
   while (json.next_member(key)) {
-    if (key != "delay") {
+    if (!equals_ignoring_case(key, "delay")) {
       json.skip_value();
     } else if (!json.read_integer(delay.nanoseconds)) {
       return {};
@@ -148,21 +149,21 @@ const AckSubject* AckSubjectReader::read(std::string_view subject) {
   return &last_;
 }
 
+// Like nats-server, it needs no space between the word and its detail.
 Ack read_other_ack(std::string_view payload) {
-  const std::size_t word_size = std::min(payload.size(), payload.find(' '));
-  const std::string_view word = payload.substr(0, word_size);
-  std::string_view detail = payload.substr(word_size);
-  detail.remove_prefix(std::min(detail.size(), detail.find_first_not_of(' ')));
-  if (word == "-NAK") {
-    return {AckKind::refused, read_delay(detail), {}};
+  const auto after = [payload](std::string_view word) {
+    return go_trim_space(payload.substr(word.size()));
+  };
+  if (payload.starts_with("-NAK")) {
+    return {AckKind::refused, read_delay(after("-NAK")), {}};
   }
-  if (payload == "+WPI") {
-    return {AckKind::in_progress, {}, {}};
+  if (payload.starts_with("+TERM")) {
+    return {AckKind::terminated, {}, after("+TERM")};
   }
-  if (word == "+TERM") {
-    return {AckKind::terminated, {}, detail};
+  if (payload.starts_with("+NXT")) {
+    return {AckKind::next, {}, after("+NXT")};
   }
-  return {word == "+NXT" ? AckKind::next : AckKind::unknown, {}, detail};
+  return {payload == "+WPI" ? AckKind::in_progress : AckKind::unknown, {}, {}};
 }
 
 }  // namespace rubus

@@ -12,13 +12,6 @@ namespace rubus {
 
 namespace {
 
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view space = " \t\n\v\f\r";
-  const std::size_t begin = std::min(text.find_first_not_of(space), text.size());
-  const std::size_t end = text.find_last_not_of(space) + 1;  // npos + 1 is 0
-  return text.substr(begin, std::max(begin, end) - begin);
-}
-
 std::string read_options(std::string_view json, PullRequest& request) {
   const GoField fields[] = {
       {"expires", &request.expires},
@@ -76,10 +69,10 @@ std::string pull_request_text(const PullRequest& request) {
   return text;
 }
 
-bool has_pull_options(std::string_view body) { return trimmed(body).starts_with('{'); }
+bool has_pull_options(std::string_view body) { return go_trim_space(body).starts_with('{'); }
 
 std::string read_pull_request(std::string_view body, PullRequest& request) {
-  const std::string_view text = trimmed(body);
+  const std::string_view text = go_trim_space(body);
   if (has_pull_options(text)) {
     const std::string complaint = read_options(text, request);
     if (!complaint.empty()) {

@@ -257,6 +257,13 @@ std::string visible_text(std::string_view text) {
   return visible;
 }
 
+std::string_view go_trim_space(std::string_view text) {
+  constexpr std::string_view space = " \t\n\v\f\r";
+  const std::size_t begin = std::min(text.find_first_not_of(space), text.size());
+  const std::size_t end = text.find_last_not_of(space) + 1;  // npos + 1 is 0
+  return text.substr(begin, std::max(begin, end) - begin);
+}
+
 bool is_valid_utf8(std::string_view text) {
   while (!text.empty()) {
     const std::size_t size = first_character(text).size;

@@ -47,6 +47,9 @@ std::string go_quoted(std::string_view text);
 // The same escapes without the quotes, for what cannot be seen alone: a whole line of the log.
 std::string visible_text(std::string_view text);
 
+// strings.TrimSpace, for the spaces of ASCII.
+std::string_view go_trim_space(std::string_view text);
+
 bool is_valid_utf8(std::string_view text);
 
 // The JSON number of numerator/denominator; 0 if the denominator is 0.

@@ -1,5 +1,6 @@
 // A run of ack subjects, one on each line.
 // - AckSubjectReader finds in each what read_ack_subject() finds in it alone.
+// - As the detail of a NAK, a line gives the same delay with and without spaces around it.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -25,6 +26,8 @@ void run_target(std::string_view input) {
     law(in_run == nullptr ? !alone.has_value()
                           : alone.has_value() && fields(*in_run) == fields(*alone),
         "a subject is read in a run as it is alone", subject);
+    law(read_ack("-NAK" + subject).delay == read_ack("-NAK " + subject + "\n").delay,
+        "spaces do not change a delay", subject);
   }
 }
 

@@ -106,5 +106,17 @@ TEST(AckSubject, of_a_run_has_no_dot_in_its_time_or_its_last_number) {
   }
 }
 
+TEST(AckBody, is_read_as_people_write_it) {
+  for (const char* const body :
+       {R"(-NAK {"Delay":2000000000})", R"(-NAK{"delay":2000000000})", "-NAK 2s\n", "-NAK\t2s"}) {
+    EXPECT_EQ(read_ack(body).delay, seconds(2)) << body;
+  }
+  EXPECT_EQ(read_ack("-NAK\n").kind, AckKind::refused);
+  EXPECT_EQ(read_ack("+TERM\n").kind, AckKind::terminated);
+  EXPECT_EQ(read_ack("+TERM: why \r\n").detail, ": why");
+  EXPECT_EQ(read_ack(R"(+NXT{"batch":2})").detail, R"({"batch":2})");
+  EXPECT_EQ(read_ack("+WPIX").kind, AckKind::unknown);
+}
+
 }  // namespace
 }  // namespace rubus::test
