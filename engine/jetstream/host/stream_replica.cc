@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/jetstream/context/backup_hold.h"
+#include "engine/jetstream/host/subject_rewriter.h"
 
 namespace rubus {
 
@@ -19,19 +20,25 @@ StreamReplica::StreamReplica(JetStreamContext& context, AccountStreams& streams,
 
 bool StreamReplica::depends_on_removal(const PublishCommand& publish) const {
   const StreamConfig& config = stream().config();
-  const MessageView message{{}, publish.subject, publish.body, publish.header_size};
+  SubjectRewriter rewriter;
+  const std::string_view rewritten =
+      config.subject_transform.has_value()
+          ? rewriter.rewrite(*config.subject_transform, publish.subject, context_.tokens)
+          : std::string_view();
+  const MessageView message{
+      {}, rewritten.empty() ? publish.subject : rewritten, publish.body, publish.header_size};
   if (config.discard == Discard::new_messages &&
       exceeds_totals(config, stream().messages().messages() + 1,
                      stream().bytes() + stream().size_of(message))) {
     return true;
   }
   const StreamSubject* const subject = config.max_messages_per_subject > 0
-                                           ? stream().messages().subjects().find(publish.subject)
+                                           ? stream().messages().subjects().find(message.subject)
                                            : nullptr;
   const bool is_subject_full =
       subject != nullptr &&
       std::cmp_greater_equal(subject->messages, config.max_messages_per_subject);
-  if (is_subject_full && stream().trims().counts_for_keep(publish.subject)) {
+  if (is_subject_full && stream().trims().counts_for_keep(message.subject)) {
     return true;  // the purge would keep an older message in place of the one that this replaces
   }
   if (!has_overdue_messages()) {

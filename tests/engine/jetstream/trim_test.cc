@@ -352,6 +352,15 @@ TEST_F(Trimming, APurgeKeepsNoOlderMessageInPlaceOfOneThatIsReplaced) {
   expect_messages(11998);
 }
 
+TEST_F(Trimming, APublishWaitsForAPurgeOfItsTransformedSubject) {
+  fill(R"(,"max_msgs_per_subject":3000,"subject_transform":{"src":"s.x.*","dest":"s.$1"})");
+  const std::string purge =
+      publish("$JS.API.STREAM.PURGE.S", "inbox.api", R"({"filter":"s.*","keep":11998})");
+  const std::string text = run_in_removal(purge + publish("s.x.3", "inbox.sensor", "x"));
+  EXPECT_TRUE(has(text, R"("seq":12001)") && has(text, R"("purged":2})")) << text;
+  expect_messages(11998);
+}
+
 TEST_F(Trimming, ASmallPurgeStaysBehindOneThatCountsItsMessages) {
   for (const std::string filter : {"s.new.*", "s.new.a"}) {
     fill();
