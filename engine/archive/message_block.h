@@ -19,9 +19,8 @@ namespace rubus::archive {
 
 // Readers refuse larger values, so that later arithmetic cannot overflow.
 inline constexpr std::uint64_t sequence_max = std::uint64_t{1} << 53U;
-constexpr bool is_valid_time(WallTime time) {
-  return time.nanoseconds >= 0 && time.nanoseconds <= std::int64_t{7} << 60U;  // the year 2225
-}
+inline constexpr WallTime time_max{std::int64_t{7} << 60U};  // the year 2225
+constexpr bool is_valid_time(WallTime time) { return time.nanoseconds >= 0 && time <= time_max; }
 
 struct Message {
   std::uint64_t sequence = 0;

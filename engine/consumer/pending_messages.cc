@@ -54,10 +54,7 @@ Duration PendingMessages::timeout(const Entry& entry) const {
   if (config_.ack_policy == AckPolicy::flow_control) {
     return no_timeout;
   }
-  if (config_.backoff.empty()) {
-    return config_.ack_wait;
-  }
-  return config_.backoff[std::min<std::size_t>(entry.deliveries, config_.backoff.size()) - 1];
+  return ack_timeout(config_, entry.deliveries);
 }
 
 Instant PendingMessages::deadline(const Entry& entry) const {

@@ -58,6 +58,13 @@ struct GivenUp {
   PendingMessage message;
 };
 
+// How long the consumer waits for the ack of that delivery.
+inline Duration ack_timeout(const ConsumerConfig& config, std::uint32_t deliveries) {
+  return config.backoff.empty()
+             ? config.ack_wait
+             : config.backoff[std::min<std::size_t>(deliveries, config.backoff.size()) - 1];
+}
+
 // Without `since` and `nak_delay`.
 void write_pending(PackWriter& writer, const PendingMessage& message);
 PendingMessage read_pending(PackReader& reader);

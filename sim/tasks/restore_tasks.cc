@@ -390,15 +390,61 @@ void restore_with_crashes(TaskWorld& world) {
   }
 }
 
+// Jobs that a NAK has postponed return when they are due, whether that is before or after ack_wait.
+void restore_postponed_jobs(TaskWorld& world) {
+  constexpr std::uint64_t jobs = 4;
+  const std::string pull = "$JS.API.CONSUMER.MSG.NEXT.S.C";
+  world.create_stream("S");
+  store_messages(world, "S.job", jobs);
+  world.subscribe("work");
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit",)"
+            R"("ack_wait":)" +
+                number_text(seconds(5 + draw(world, 60)).nanoseconds) + "}}");
+  world.send({pull, "work", {}, number_text(jobs)});
+  world.wait(seconds(1));
+  std::map<std::uint64_t, Instant> due;
+  for (const Frame& job : world.take_received()) {
+    const std::int64_t delay = 40 + draw(world, 30);
+    world.send({std::string(job.reply), {}, {}, "-NAK " + number_text(delay) + "s"});
+    due[token_number(job.reply, 5)] = world.now() + seconds(delay);
+  }
+  require(due.size() == jobs, "a worker gets no jobs");
+  world.wait(seconds(1));
+  const Backup backup = take_backup(world, "$JS.API.", "S", 4096);
+  world.api("STREAM.DELETE.S");
+  world.wait(seconds(1));
+  restore_backup(world, "$JS.API.", backup, 4096);
+  if (one_in(world, 2)) {
+    world.restart_all();
+  }
+  while (!due.empty()) {
+    world.send({pull, "work", {}, R"({"batch":4,"expires":500000000})"});
+    world.wait(seconds(1));
+    for (const Frame& job : world.take_received()) {
+      if (job.reply.starts_with("$JS.ACK.")) {
+        const auto found = due.extract(token_number(job.reply, 5));
+        require(!found.empty() && world.now() >= found.mapped(), "a postponed job returns early");
+        world.send({std::string(job.reply), {}, {}, "+ACK"});
+      }
+    }
+    for (const auto& [sequence, time] : due) {
+      require(world.now() < time + seconds(3), "a postponed job returns late");
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<Task> restore_tasks() {
-  return {{.name = "operations/restore",
-           .play = restore_with_crashes,
-           .nodes = {3},
-           .has_random_faults = false},
-          {.name = "restores/account", .play = restore_busy_account},
-          {.name = "restores/sequences", .play = repeat_sequences, .has_random_faults = false}};
+  return {
+      {.name = "operations/restore",
+       .play = restore_with_crashes,
+       .nodes = {3},
+       .has_random_faults = false},
+      {.name = "restores/account", .play = restore_busy_account},
+      {.name = "restores/postponed", .play = restore_postponed_jobs, .has_random_faults = false},
+      {.name = "restores/sequences", .play = repeat_sequences, .has_random_faults = false}};
 }
 
 }  // namespace rubus::sim

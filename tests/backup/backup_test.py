@@ -1,5 +1,6 @@
 """Backup and restore with the nats CLI, between Rubus and nats-server and under faults."""
 
+import itertools
 import json
 import random
 from pathlib import Path
@@ -88,6 +89,23 @@ class Backups(BackupCase):
             for count in (2 * turn + 1, 2 * turn + 2):
                 message = self.request(client, "$JS.API.CONSUMER.MSG.NEXT.S.C", "1", wait_s=20)
                 self.assertEqual(message.reply.split(".")[-5], str(count))
+
+    def test_nak_delays_move_in_both_directions(self):
+        nodes = [self.servers(binary)[0] for binary in (PEER, rubus(), rubus(), PEER)]
+        client, pull = nodes[0].connect(), "$JS.API.CONSUMER.MSG.NEXT.S.C"
+        self.add_stream(client, "S")
+        self.put(client, "S.postponed")
+        self.add_consumer(client, "S", "C", ack_wait=10**8)
+        self.request(client, self.request(client, pull, "1").reply, "-NAK 1h", wait_s=20)
+        self.put(client, "S.failing")
+        for source, node in itertools.pairwise(nodes):
+            self.copy_account(source, node)
+            node.server.stop()
+            node.start()
+            client = node.connect()
+            self.must(client, "CONSUMER.INFO.S.C")
+            subjects = [self.request(client, pull, "1", wait_s=20).subject for _ in range(3)]
+            self.assertEqual(subjects, ["S.failing"] * 3, node.name)
 
     def test_a_replicated_memory_stream_is_restored(self):
         node = self.servers(rubus(), 3)[0]

@@ -63,6 +63,36 @@ ConsumerPosition position_of(const archive::ConsumerState& state) {
   return position;
 }
 
+// nats-server saves a NAK's delay as the time from which the usual timeout ends with it.
+WallTime saved_time(const ConsumerConfig& config, const PendingMessage& message) {
+  if (!archive::is_valid_time(message.since)) {
+    return {};
+  }
+  if (message.nak_delay.value_or(Duration()) <= Duration()) {
+    return message.since;
+  }
+  const std::int64_t start = message.since.nanoseconds;
+  const std::int64_t shift =
+      message.nak_delay->nanoseconds - ack_timeout(config, message.deliveries).nanoseconds;
+  return {start + std::clamp(shift, 1 - start, archive::time_max.nanoseconds - start)};
+}
+
+// A future time in the log counts as now, because the clock of a replica may be wrong. The leader
+// therefore logs the rest of each delay as a NAK.
+void resume_nak_delays(StreamHost& host, Consumer& consumer, const ConsumerPosition& position,
+                       WallTime wall) {
+  const WallTime now = std::max(wall, host.stream().last_time());
+  for (const PendingMessage& saved : position.pending) {
+    const std::optional<PendingMessage> message = consumer.pending().find(saved.sequence);
+    if (saved.since > now && message.has_value()) {
+      const Instant rest = Instant{(saved.since - now).nanoseconds} +
+                           ack_timeout(consumer.config(), message->deliveries);  // saturates
+      host.writer().record_event(consumer,
+                                 {ConsumerEvent::Kind::nak, saved.sequence, rest.nanoseconds});
+    }
+  }
+}
+
 // The archive's format knows no deferred messages. Ending before the first held one skips none.
 // The delivery of a redriven copy can have taken the position beyond unread messages.
 ConsumerPosition portable_position(const Consumer& consumer) {
@@ -137,8 +167,7 @@ archive::SavedConsumer save_consumer(const Consumer& consumer) {
   state.delivered = {position.delivered.consumer, position.delivered.stream};
   state.ack_floor = {position.ack_floor.consumer, position.ack_floor.stream};
   for (const PendingMessage& message : position.pending) {
-    const WallTime since = archive::is_valid_time(message.since) ? message.since : WallTime();
-    state.pending.add({message.sequence, message.consumer_sequence, since});
+    state.pending.add({message.sequence, message.consumer_sequence, saved_time(config, message)});
     if (message.deliveries > 1) {
       state.redeliveries.add({message.sequence, message.deliveries - 1});
     }
@@ -177,9 +206,11 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
   const std::uint32_t number = host.state().consumers().last_number() + 1;
   const WallTime created =
       saved.asset.created == WallTime() ? context.step.wall : saved.asset.created;
-  host.writer().restore_consumer(
-      {{number, saved.asset.name, created, std::move(config)}, position_of(saved.state)});
+  const RestoredConsumerEntry entry{{number, saved.asset.name, created, std::move(config)},
+                                    position_of(saved.state)};
+  host.writer().restore_consumer(entry);
   host.consumers().sync();
+  resume_nak_delays(host, host.find_consumer(number)->state(), entry.position, context.step.wall);
   add_copies(host.stream(), *host.find_consumer(number), *copies);
   host.log().charge_consumer(host.find_consumer(number)->count_memory());
   return std::nullopt;

@@ -285,8 +285,7 @@ class Account:
                 consumer.searched = 0
                 consumer.has_delivered = consumer.has_acked = consumer.has_lost_pending = False
                 self._expect_action("CREATED", consumer, "create")
-                for entry in consumer.pending.values():
-                    entry.delay, entry.is_queued = None, False
+                consumer.restore_timers()
             self.client.expect_reply(self._inbox("reply"), {"state": self.backup.state({})})
         self.is_restoring = False
 

@@ -203,6 +203,14 @@ class Consumer:
             entry.is_queued = entry.is_queued and self.deadline(entry) <= self.client.now
             entry.due = self.deadline(entry)
 
+    def restore_timers(self):
+        """An archive has a NAK's delay as the time from which ack_wait ends with it."""
+        for entry in self.pending.values():
+            start = self.deadline(entry) - self.config["ack_wait"] if entry.delay else entry.since
+            if start <= self.client.now:
+                entry.since, entry.delay = start, None
+            entry.is_queued = False
+
     def give_up_if_last(self, sequence):
         entry = self.pending[sequence]
         if is_last := 0 < self.config["max_deliver"] <= entry.deliveries:
