@@ -49,6 +49,11 @@ void StartupGate::begin() {
   }
 }
 
+bool StartupGate::is_being_resolved(const std::string& account) const {
+  return directory_.is_requested(account) ||
+         (directory_.is_valid(account) && !directory_.is_ready(account));
+}
+
 // An account's imports may lead to its streams. Lookups can expire while they wait for each other,
 // so they are repeated in passes, until two passes in a row have resolved no account.
 bool StartupGate::continue_lookups() {
@@ -56,7 +61,7 @@ bool StartupGate::continue_lookups() {
     next_pass_at_ = step_.now + lookup_pause;
   }
   for (auto at = awaited_.begin(); at != awaited_.end();) {
-    at = directory_.is_requested(*at) ? std::next(at) : awaited_.erase(at);
+    at = is_being_resolved(*at) ? std::next(at) : awaited_.erase(at);
   }
   if (!awaited_.empty()) {
     return true;
@@ -67,12 +72,14 @@ bool StartupGate::continue_lookups() {
       missing.push_back(name);
     }
   }
-  if (!missing.empty() && step_.now < next_pass_at_) {
-    return true;
+  const bool is_idle = missing.size() >= missing_;
+  if (is_idle && (was_idle_ || step_.now < next_pass_at_)) {
+    return !was_idle_;
   }
-  idle_passes_ = missing.size() < std::exchange(missing_, missing.size()) ? 0 : idle_passes_ + 1;
+  was_idle_ = is_idle;
+  missing_ = missing.size();
   for (const std::string& name : missing) {
-    if (idle_passes_ < 2 && directory_.request(name)) {
+    if (directory_.request(name) || is_being_resolved(name)) {
       awaited_.insert(name);
     }
   }

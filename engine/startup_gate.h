@@ -33,6 +33,7 @@ class StartupGate {
  private:
   bool are_streams_starting() const;
   // False once the accounts of the streams are resolved, or cannot be.
+  bool is_being_resolved(const std::string& account) const;
   bool continue_lookups();
   void tell_siblings();
 
@@ -42,7 +43,7 @@ class StartupGate {
   AccountDirectory& directory_;
   SortedSet<std::string> awaited_;  // the open lookups of this pass
   std::size_t missing_ = SIZE_MAX;  // unresolved accounts before this pass
-  int idle_passes_ = 0;
+  bool was_idle_ = false;           // the pass before this one resolved no account
   Instant next_pass_at_;
   enum class State : std::uint8_t { unused, closed, open } state_ = State::unused;  // on shard 0
 };
