@@ -1,5 +1,7 @@
 #include "engine/routing/subject_transform.h"
 
+#include <algorithm>
+
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/routing/subject.h"
@@ -321,6 +323,11 @@ bool SubjectTransform::takes(const Tokens& subject) const {
     }
   }
   return subject.size() == source_tokens_.size();
+}
+
+bool SubjectTransform::is_random() const {
+  return std::ranges::any_of(
+      steps_, [](const Step& step) { return step.function.kind == TransformKind::random; });
 }
 
 void SubjectTransform::append(const Tokens& subject, RandomStream& random,

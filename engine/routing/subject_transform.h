@@ -34,6 +34,7 @@ class SubjectTransform {
   bool takes(const Tokens& subject) const;
   // Adds what becomes of `subject`, which must be one that this transform takes.
   void append(const Tokens& subject, RandomStream& random, std::string& result) const;
+  bool is_random() const;
   // The way back; none if a wildcard of the source cannot be found again in the destination.
   std::optional<SubjectTransform> reversed() const;
 

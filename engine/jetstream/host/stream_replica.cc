@@ -25,6 +25,10 @@ bool StreamReplica::depends_on_removal(const PublishCommand& publish) const {
       config.subject_transform.has_value()
           ? rewriter.rewrite(*config.subject_transform, publish.subject, context_.tokens)
           : std::string_view();
+  if (rewriter.is_random() && config.max_messages_per_subject > 0 &&
+      stream().trims().find(Trim::Kind::purge) != nullptr) {
+    return true;  // the subject that is stored later may be a full one
+  }
   const MessageView message{
       {}, rewritten.empty() ? publish.subject : rewritten, publish.body, publish.header_size};
   if (config.discard == Discard::new_messages &&

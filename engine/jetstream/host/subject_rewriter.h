@@ -30,6 +30,8 @@ class SubjectRewriter {
     transform_->append(tokens_, random, result_);
     return is_valid_literal(result_) ? std::string_view(result_) : std::string_view();
   }
+  // Whether the last transform can give another result for the same subject.
+  bool is_random() const { return transform_.has_value() && transform_->is_random(); }
 
  private:
   TransformConfig config_;

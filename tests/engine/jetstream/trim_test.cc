@@ -361,6 +361,19 @@ TEST_F(Trimming, APublishWaitsForAPurgeOfItsTransformedSubject) {
   expect_messages(11998);
 }
 
+TEST_F(Trimming, APublishWaitsForAPurgeIfItsSubjectIsRandom) {
+  // Half of the draws give one of the four full subjects.
+  for (int round = 0; round < 8; ++round) {
+    fill(R"(,"max_msgs_per_subject":3000,)"
+         R"json("subject_transform":{"src":"s.x","dest":"s.{{random(8)}}"})json");
+    const std::string purge =
+        publish("$JS.API.STREAM.PURGE.S", "inbox.api", R"({"filter":"s.*","keep":11998})");
+    const std::string text = run_in_removal(purge + publish("s.x", "inbox.sensor", "x"));
+    EXPECT_TRUE(has(text, R"("seq":12001)") && has(text, R"("purged":2})")) << text;
+    api("STREAM.DELETE.S");
+  }
+}
+
 TEST_F(Trimming, ASmallPurgeStaysBehindOneThatCountsItsMessages) {
   for (const std::string filter : {"s.new.*", "s.new.a"}) {
     fill();
