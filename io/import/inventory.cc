@@ -78,6 +78,25 @@ std::vector<Candidate<Replica>> ranked(const std::vector<Candidate<Replica>>& al
   return current;
 }
 
+// A reset or a new consumer of the same name lowers the position, so a replica that is ahead may
+// have missed one. A wrong guess only repeats messages. The last one written always stays.
+std::vector<Candidate<ConsumerReplica>> without_outdated(
+    const std::vector<Candidate<ConsumerReplica>>& all) {
+  constexpr Duration write_delay_max = seconds(1);
+  const auto written = [](const Candidate<ConsumerReplica>& each) {
+    return std::max(each.replica->active, each.replica->saved.asset.created);
+  };
+  std::vector<Candidate<ConsumerReplica>> current = all;
+  std::erase_if(current, [&](const Candidate<ConsumerReplica>& each) {
+    const auto later = std::ranges::count_if(all, [&](const Candidate<ConsumerReplica>& other) {
+      return other.replica->damage.empty() && written(other) > written(each) &&
+             written(other) - write_delay_max > written(each);
+    });
+    return std::cmp_greater(2 * later, all.size());
+  });
+  return current;
+}
+
 // A replica with fewer messages has applied more deletions, or has lost messages. Only a majority
 // of the replicas shows a deletion. `replicas` is ranked.
 Candidate<StreamReplica> choose_messages(const std::vector<Candidate<StreamReplica>>& replicas) {
@@ -168,7 +187,7 @@ std::vector<StreamPlan> choose_replicas(const std::map<std::string, Inventory>& 
     }
     plan.stream.consumers.clear();
     for (const auto& consumer : consumers) {
-      plan.stream.consumers.push_back(*ranked(consumer.second).front().replica);
+      plan.stream.consumers.push_back(*ranked(without_outdated(consumer.second)).front().replica);
     }
     plan.stream.state.consumers = consumers.size();
     plans.push_back(std::move(plan));

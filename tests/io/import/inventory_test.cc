@@ -72,5 +72,26 @@ TEST(ReplicaChoice, ARecreatedAssetWinsButANewReplicaDoesNot) {
   EXPECT_EQ(delivered_beside(0), 9U);
 }
 
+TEST(ReplicaChoice, AConsumerThatIsAheadYieldsToAMajorityThatWasWrittenLater) {
+  const StreamReplica ahead = with_consumer(stream_at(9, 90), 6);
+  const auto delivered_beside = [&ahead](const StreamReplica& b, const StreamReplica& c) {
+    return choose_replicas({{"a", {ahead}}, {"b", {b}}, {"c", {c}}})
+        .at(0)
+        .stream.consumers.at(0)
+        .saved.state.delivered.stream;
+  };
+  StreamReplica reset = with_consumer(stream_at(9, 90), 2);
+  reset.consumers.at(0).active = WallTime() + milliseconds(500);
+  EXPECT_EQ(delivered_beside(reset, reset), 6U);
+  reset.consumers.at(0).active = WallTime() + seconds(5);
+  EXPECT_EQ(delivered_beside(reset, reset), 2U);
+  EXPECT_EQ(delivered_beside(reset, ahead), 6U);
+  StreamReplica recreated = with_consumer(stream_at(9, 90), 0, seconds(5).nanoseconds);
+  recreated.consumers.at(0).active = {};
+  EXPECT_EQ(delivered_beside(recreated, recreated), 0U);
+  recreated.consumers.at(0).damage = "checksum";
+  EXPECT_EQ(delivered_beside(recreated, recreated), 6U);
+}
+
 }  // namespace
 }  // namespace rubus::io
