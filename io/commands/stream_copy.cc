@@ -96,7 +96,9 @@ class ServedStream : public MessageSource {
 class StreamTarget {
  public:
   StreamTarget(ServerConnection& server, std::string stream, const json::object& config)
-      : server_(server), stream_(std::move(stream)) {
+      : server_(server),
+        stream_(std::move(stream)),
+        allows_rollup_(truth_of(config, "allow_rollup_hdrs")) {
     if (const json::value* const subjects = config.if_contains("subjects");
         subjects != nullptr && subjects->is_array()) {
       for (const json::value& subject : subjects->get_array()) {
@@ -143,7 +145,8 @@ class StreamTarget {
       const bool is_stale = line.starts_with("Nats-Expected-") || line.starts_with("Nats-Batch-") ||
                             line.starts_with("Nats-Stream-Source") ||
                             line.starts_with("Nats-Scheduler:") ||
-                            line.starts_with("Nats-Schedule-Next:");
+                            line.starts_with("Nats-Schedule-Next:") ||
+                            (line.starts_with("Nats-Rollup:") && !allows_rollup_);
       const bool is_known =
           line.starts_with("Nats-Msg-Id:") && !identifiers_.insert(hash_of(line)).second;
       if (!is_stale && !is_known) {
@@ -174,6 +177,7 @@ class StreamTarget {
 
   ServerConnection& server_;
   const std::string stream_;
+  const bool allows_rollup_;  // sealing the source has cleared it
   std::vector<std::string> subjects_;
   std::size_t unanswered_ = 0;
   std::unordered_set<std::uint64_t> identifiers_;

@@ -249,6 +249,16 @@ class Copy(StreamCase):
         config = json.loads(self.ask(server, "stream", "info", "S", "--json"))["config"]
         self.assertEqual((config["subjects"], config["max_age"]), (["s.*"], 7200 * 10**9))
 
+    def test_a_sealed_stream_is_copied_although_it_has_rollups(self):
+        origin, server = self.serve_both()
+        config = {"name": "S", "subjects": ["s"], "allow_rollup_hdrs": True}
+        self.ask(origin, "request", "$JS.API.STREAM.CREATE.S", json.dumps(config))
+        self.ask(origin, "request", "s", "tea", "-H", "Nats-Rollup: sub")
+        config["sealed"] = True
+        self.ask(origin, "request", "$JS.API.STREAM.UPDATE.S", json.dumps(config))
+        self.assertIn("Copied 1 messages", self.copy(origin, server, "S"))
+        self.assertEqual(self.streams(server)[0]["state"]["messages"], 1)
+
     def test_messages_that_had_the_same_identifier_at_other_times_all_come(self):
         origin, server = self.serve_both()
         body = json.dumps({"name": "S", "subjects": ["s"], "duplicate_window": 100_000_000})
