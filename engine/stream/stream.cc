@@ -77,7 +77,8 @@ std::uint64_t Stream::store(const MessageView& message, const PublishHeaders& he
   if (!headers.time_to_live.empty() && config_.allow_message_ttl) {
     note_time_to_live(sequence, message.time, headers.time_to_live);
   }
-  if (config_.delete_marker_ttl.nanoseconds > 0 &&
+  // A mirror can gain the setting when it is promoted.
+  if ((config_.delete_marker_ttl.nanoseconds > 0 || config_.mirror.has_value()) &&
       (!headers.marker_reason.empty() || headers.key_operation == "PURGE")) {
     markers_.insert(sequence);
     blocks_.note_change(sequence);

@@ -55,6 +55,24 @@ class Lifetimes : public ::testing::Test {
   int ids = 100'000;
 };
 
+TEST_F(Lifetimes, a_promoted_mirror_writes_no_marker_for_a_copied_one) {
+  const std::string features = R"(,"allow_msg_ttl":true,"allow_rollup_hdrs":true)";
+  const std::string markers = features + R"(,"subject_delete_marker_ttl":5000000000)";
+  stage->add_stream("O", markers);
+  stage->ask("$JS.API.STREAM.CREATE.S", R"({"name":"S","mirror":{"name":"O"})" + features + "}");
+  put("O.key", "Nats-TTL: 5");
+  for (int second = 0; second < 7; ++second) {
+    stage->shard.advance(seconds(1));
+  }
+  ASSERT_EQ(state("last_seq"), 2);
+  const std::string promoted =
+      stage->answer("$JS.API.STREAM.UPDATE.S", R"({"name":"S","subjects":["S.>"])" + markers + "}");
+  ASSERT_FALSE(has(promoted, "err_code")) << promoted;
+  stage->shard.advance(seconds(4));
+  EXPECT_EQ(state("messages"), 0);
+  EXPECT_EQ(state("last_seq"), 2);
+}
+
 TEST_F(Lifetimes, max_age_holds_before_and_after_a_clock_correction) {
   stage->add_stream("S", R"(,"max_age":10000000000)");
   stage->shard.set_clock_error(year);
