@@ -72,6 +72,7 @@ inline constexpr FeatureLevel ordered_mqtt = 4;
 // and RetainedUnsent.
 inline constexpr FeatureLevel dated_mqtt = 5;
 inline constexpr FeatureLevel expiry_lags = 5;          // expiry_note
+inline constexpr FeatureLevel restored_schedules = 5;   // schedules_note
 inline constexpr FeatureLevel shifted_message_ids = 5;  // EntryKind::message_ids_shifted
 inline constexpr FeatureLevel batch_handover = 5;       // EntryKind::batches_handed_over
 inline constexpr FeatureLevel mqtt_ids = 5;             // mqtt_id_header

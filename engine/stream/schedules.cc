@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "engine/routing/subject.h"
-#include "engine/schedule/schedule_pattern.h"
 #include "engine/stream/stream.h"
 #include "engine/text/go_text.h"
 
@@ -23,11 +22,6 @@ constexpr ApiErrorKind invalid_rollup{400, 10192, "message schedules invalid rol
 constexpr ApiErrorKind invalid_source{400, 10203, "message schedules source is invalid"};
 constexpr ApiErrorKind invalid_scheduler{400, 10212, "message schedules invalid scheduler"};
 constexpr ApiErrorKind invalid_zone{400, 10223, "message schedules time zone is invalid"};
-
-std::optional<SchedulePattern> pattern_of(const MessageView& message) {
-  return SchedulePattern::parse(header_value(message.headers(), "Nats-Schedule"),
-                                !schedule_zone(message).empty());
-}
 
 std::optional<ApiError> check_new_schedule(const StreamConfig& config, const MessageView& message,
                                            const PublishHeaders& headers) {
@@ -86,8 +80,13 @@ std::string_view schedule_zone(const MessageView& schedule) {
   return header_value(schedule.headers(), zone_header);
 }
 
+std::optional<SchedulePattern> schedule_pattern(const MessageView& message) {
+  return SchedulePattern::parse(header_value(message.headers(), "Nats-Schedule"),
+                                !schedule_zone(message).empty());
+}
+
 std::optional<WallTime> first_occurrence(const MessageView& schedule, const TimeZone& zone) {
-  const std::optional<SchedulePattern> pattern = pattern_of(schedule);
+  const std::optional<SchedulePattern> pattern = schedule_pattern(schedule);
   return pattern.has_value() ? pattern->next(schedule.time, zone) : std::nullopt;
 }
 
@@ -148,7 +147,7 @@ std::string scheduled_headers(const MessageView& schedule, const MessageView& co
     }
   }
   std::optional<WallTime> next;
-  if (const auto pattern = pattern_of(schedule); pattern.has_value() && pattern->repeats()) {
+  if (const auto pattern = schedule_pattern(schedule); pattern.has_value() && pattern->repeats()) {
     next = pattern->next(due, zone);
     if (next.has_value() && *next <= now) {
       next = pattern->next(now, zone);  // missed occurrences are not made up for
@@ -200,13 +199,16 @@ const StreamSubject* ScheduleTable::on_stored(const MessageTable& messages,
   }
   const StreamSubject* const origin =
       headers.scheduler.empty() ? nullptr : messages.subjects().find(headers.scheduler);
-  if (origin == nullptr || headers.schedule_next == purge) {
+  if (origin == nullptr) {
+    return nullptr;
+  }
+  if (headers.schedule_next == purge) {
+    erase(origin->last);  // a restore removes no message
     return origin;
   }
-  const std::uint64_t sequence = messages.first_of(*origin);
   WallTime next;
-  if (due_.contains(sequence) && go_parse_time(headers.schedule_next, next).empty()) {
-    set(sequence, next);
+  if (due_.contains(origin->last) && go_parse_time(headers.schedule_next, next).empty()) {
+    set(origin->last, next);
   }
   return nullptr;
 }

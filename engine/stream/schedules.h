@@ -11,6 +11,7 @@
 
 #include "engine/base/packed.h"
 #include "engine/base/sorted.h"
+#include "engine/schedule/schedule_pattern.h"
 #include "engine/schedule/time_zone.h"
 #include "engine/stream/api_error.h"
 #include "engine/stream/index/table_blocks.h"
@@ -24,6 +25,8 @@ class Stream;
 
 // Empty for UTC.
 std::string_view schedule_zone(const MessageView& schedule);
+// None if it is invalid.
+std::optional<SchedulePattern> schedule_pattern(const MessageView& message);
 // None if the schedule is invalid or never due.
 std::optional<WallTime> first_occurrence(const MessageView& schedule, const TimeZone& zone);
 
@@ -42,7 +45,7 @@ std::optional<ApiError> check_cancellation_of(const PublishHeaders& earlier,
 std::string scheduled_headers(const MessageView& schedule, const MessageView& content, WallTime due,
                               WallTime now, const TimeZone& zone);
 
-// When each schedule is due. A schedule rolls up its subject, so it is the first message there.
+// When each schedule is due. A schedule runs only while it is the last message of its subject.
 // Applying a message uses no time zone rules, which may differ between replicas: a new schedule
 // with a zone is due at once, and the leader then postpones it to its first occurrence.
 class ScheduleTable {

@@ -434,6 +434,35 @@ void restore_postponed_jobs(TaskWorld& world) {
   }
 }
 
+// A repeating schedule has run, and its message is gone. A restore repeats no occurrence, and makes
+// up for one that was due after the backup.
+void restore_schedule(TaskWorld& world) {
+  world.create_stream("S", R"(,"allow_msg_schedules":true)");
+  const auto last = [&world] { return number_in(world.api("STREAM.INFO.S"), "last_seq"); };
+  world.send({"S.plan",
+              {},
+              "NATS/1.0\r\nNats-Schedule: @every 40s\r\nNats-Schedule-Target: S.run\r\n\r\n",
+              "job"});
+  world.wait(seconds(42));
+  require(last() == 2, "a schedule has not run once");
+  world.api("STREAM.PURGE.S", R"({"filter":"S.run"})");
+  const Backup backup = take_backup(world, "$JS.API.", "S", 4096);
+  world.api("STREAM.DELETE.S");
+  const bool is_overdue = one_in(world, 3);
+  world.wait(seconds(is_overdue ? 100 : 1));
+  restore_backup(world, "$JS.API.", backup, 4096);
+  if (one_in(world, 2)) {
+    world.restart_all();
+  } else if (world.nodes().size() > 1) {
+    world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", {});
+  }
+  world.wait(seconds(3));
+  const std::uint64_t expected = is_overdue ? 3 : 2;
+  require(last() == expected, "a restore repeats or skips an occurrence");
+  world.wait(seconds(40));
+  require(last() == expected + 1, "a restored schedule does not continue");
+}
+
 }  // namespace
 
 std::vector<Task> restore_tasks() {
@@ -444,6 +473,7 @@ std::vector<Task> restore_tasks() {
        .has_random_faults = false},
       {.name = "restores/account", .play = restore_busy_account},
       {.name = "restores/postponed", .play = restore_postponed_jobs, .has_random_faults = false},
+      {.name = "restores/scheduled", .play = restore_schedule, .has_random_faults = false},
       {.name = "restores/sequences", .play = repeat_sequences, .has_random_faults = false}};
 }
 

@@ -76,6 +76,28 @@ class Backups(BackupCase):
             for key in ("sealed", "discard", "deny_purge", "allow_rollup_hdrs"):
                 self.assertEqual(config.get(key), expected.get(key), key)
 
+    def test_a_promoted_mirror_is_restored_without_its_finished_schedules(self):
+        (own,), (other,) = map(self.servers, (rubus(), rubus()))
+        client, past = own.connect(), "Nats-Schedule: @at 2020-01-01T00:00:00Z"
+
+        def run(client, subject, count):
+            self.put(client, subject, "x", header(f"{past}\r\nNats-Schedule-Target: O.run"))
+            self.ask(client, "STREAM.INFO.M", '{"subjects_filter":"O.run"}',
+                     until=lambda a: a["state"].get("subjects", {}).get("O.run", 0) >= count)
+
+        self.add_stream(client, "O", allow_msg_schedules=True)
+        self.must(client, "STREAM.CREATE.M", {"name": "M", "mirror": {"name": "O"}})
+        for count in (1, 2):
+            run(client, "O.plan", count)
+        self.must(client, "STREAM.DELETE.O")
+        self.must(client, "STREAM.UPDATE.M",
+                  {"name": "M", "subjects": ["O.>"], "allow_msg_schedules": True})
+        self.copy_account(own, other)
+        restored = other.connect()
+        run(restored, "O.later", 3)  # it runs after those that are overdue
+        last = self.must(restored, "STREAM.MSG.GET.M", {"last_by_subj": "O.run"})["message"]
+        self.assertEqual(last["seq"], 6)
+
     def test_delivery_counts_move_in_both_directions(self):
         nodes = [self.servers(binary)[0] for binary in (PEER, rubus(), PEER)]
         client = nodes[0].connect()

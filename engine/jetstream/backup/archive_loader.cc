@@ -8,6 +8,7 @@
 #include "engine/jetstream/backup/saved_consumers.h"
 #include "engine/jetstream/backup/saved_positions.h"
 #include "engine/jetstream/backup/transfer.h"
+#include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/host/publish_admission.h"
 #include "engine/jetstream/host/stream_label.h"
 #include "engine/mqtt_state/protocol.h"
@@ -145,6 +146,12 @@ void ArchiveLoader::end_records(StreamHost& host) {
   if (contents.state.last_sequence > host.stream().last_sequence()) {
     host.writer().skip_to(contents.state.last_sequence);
     host.writer().submit(SkippedEntry{host.stream().stamp(contents.state.last_time)});
+  }
+  if (!host.stream().schedules().queue().empty() &&
+      feature_level(context_) >= feature::restored_schedules) {
+    const WallTime until = std::clamp(host.stream().last_time(), WallTime(), context_.step.wall);
+    host.writer().submit(SourcePosition{
+        std::string(schedules_note), static_cast<std::uint64_t>(until.nanoseconds), {}});
   }
   restore_positions(host, contents.state.sources);
   if (contents.state.sources.empty() && ancestor_.has_value()) {

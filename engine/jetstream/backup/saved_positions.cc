@@ -15,7 +15,7 @@ std::vector<archive::SourceState> save_positions(const StreamHost& host) {
        stream.last_sequence(),
        {}}};
   for (const auto& [key, position] : host.state().source_positions().all()) {
-    if (key != expiry_note) {
+    if (key != expiry_note && key != schedules_note) {
       saved.push_back({key, std::min(position.sequence, archive::sequence_max), position.identity});
     }
   }

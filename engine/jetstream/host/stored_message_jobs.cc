@@ -144,7 +144,8 @@ bool StoredMessageJobs::run_schedules() {
     if (result == Read::lost) {
       stream_.schedules().erase(sequence);
     } else if (!is_waiting && stream_.schedules().due(sequence).has_value()) {
-      if (!postpone(sequence, schedule, found.zone)) {
+      if (!postpone(sequence, schedule, found.zone) &&
+          !skip_restored(sequence, schedule, *found.zone)) {
         produce(sequence, schedule, content, *found.zone);
       }
       has_produced = true;
@@ -173,6 +174,29 @@ bool StoredMessageJobs::postpone(std::uint64_t sequence, const MessageView& sche
     stream_.schedules().set(sequence, first);
   }
   return first > wall;
+}
+
+// An archive has no due times, and may lack the messages that advanced a schedule. One of a former
+// mirror can also have schedules that were replaced.
+bool StoredMessageJobs::skip_restored(std::uint64_t sequence, const MessageView& schedule,
+                                      const TimeZone& zone) {
+  const StreamSubject* const subject = stream_.messages().subjects().find(schedule.subject);
+  if (subject == nullptr || subject->last != sequence) {
+    stream_.schedules().erase(sequence);
+    return true;
+  }
+  const WallTime until{static_cast<std::int64_t>(
+      replica_.state().source_positions().find(std::string(schedules_note)).sequence)};
+  const std::optional<SchedulePattern> pattern = schedule_pattern(schedule);
+  if (stream_.schedules().due(sequence) > until || !pattern.has_value() || !pattern->repeats()) {
+    return false;
+  }
+  if (const std::optional<WallTime> next = pattern->next(until, zone)) {
+    stream_.schedules().set(sequence, std::max(*next, until + nanoseconds(1)));
+  } else {
+    stream_.schedules().erase(sequence);
+  }
+  return true;
 }
 
 void StoredMessageJobs::produce(std::uint64_t sequence, const MessageView& schedule,

@@ -39,6 +39,7 @@ class StoredMessageJobs {
   bool run_schedules();
   Read read_schedule(std::uint64_t sequence, MessageView& schedule, MessageView& content);
   bool postpone(std::uint64_t sequence, const MessageView& schedule, const TimeZone* zone);
+  bool skip_restored(std::uint64_t sequence, const MessageView& schedule, const TimeZone& zone);
   void produce(std::uint64_t sequence, const MessageView& schedule, const MessageView& content,
                const TimeZone& zone);
 

@@ -13,7 +13,7 @@ namespace {
 
 bool is_note(std::string_view key) {
   return key.starts_with(consumer_note) || key.starts_with(ancestor_note) ||
-         key.starts_with(start_note) || key == expiry_note;
+         key.starts_with(start_note) || key == expiry_note || key == schedules_note;
 }
 
 // The end of the first word. A function such as `{{ partition(3, 1) }}` may contain spaces.

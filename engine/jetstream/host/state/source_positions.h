@@ -43,6 +43,8 @@ inline constexpr std::string_view earlier_note = "earlier.";
 inline constexpr std::string_view mirror_note = "mirror.";
 // An ExpiryLag: `sequence` is the lag in nanoseconds, and `identity` packs its two times.
 inline constexpr std::string_view expiry_note = "expiry.";
+// `sequence` is the time of a restored archive's last message, in nanoseconds. See ADR 36.
+inline constexpr std::string_view schedules_note = "schedules.";
 // The header's value: "ORIGIN SEQUENCE FILTERS DESTINATIONS SUBJECT [IDENTITY]".
 void append_source_header(std::string& text, const SourcePosition& position,
                           std::string_view subject);
