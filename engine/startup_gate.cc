@@ -73,8 +73,11 @@ bool StartupGate::continue_lookups() {
     }
   }
   const bool is_idle = missing.size() >= missing_;
-  if (is_idle && (was_idle_ || step_.now < next_pass_at_)) {
-    return !was_idle_;
+  if (missing.empty() || (is_idle && was_idle_)) {
+    return false;
+  }
+  if (step_.now < next_pass_at_) {
+    return true;
   }
   was_idle_ = is_idle;
   missing_ = missing.size();
