@@ -91,7 +91,7 @@ MaybeError FilterRequests::restore(const std::vector<StateSubscription>& stored)
     const std::optional<ParsedFilter> parsed = parse_filter(each.filter);
     const FilterOptions options{each.identifier, each.qos, each.no_local, each.retain_as_published,
                                 RetainHandling::if_new};
-    const Reason result = parsed.has_value() ? filters_.put(each.filter, *parsed, options)
+    const Reason result = parsed.has_value() ? filters_.put(each.filter, *parsed, options, true)
                                              : Reason::topic_filter_invalid;
     if (result == Reason::quota_exceeded) {
       return Error{result,

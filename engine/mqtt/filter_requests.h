@@ -23,7 +23,7 @@ class FilterRequests {
       : session_(session), context_(context), filters_(filters) {}
 
   void on_request(PacketType type, const FilterRequest& request);
-  // Makes the filters of a resumed session live, and drops those that are no longer permitted.
+  // Makes the filters of a resumed session live, and drops the shared ones that are denied.
   MaybeError restore(const std::vector<StateSubscription>& stored);
   void drop_denied();
 

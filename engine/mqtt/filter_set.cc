@@ -21,6 +21,12 @@ std::uint64_t filter_bytes(std::string_view text, std::string_view subject,
          (parent.empty() ? 0 : Subscription::memory_bytes(parent, group, text));
 }
 
+// The client does not learn of a later denial, so it would not subscribe again when the permission
+// returns. A member of a shared subscription must leave, or it would take the others' messages.
+bool outlasts_denial(std::string_view subject, std::string_view group) {
+  return group.empty() && !is_mqtt_internal(subject);
+}
+
 }  // namespace
 
 Filter* FilterSet::find(std::string_view text) const {
@@ -34,6 +40,14 @@ bool FilterSet::is_permitted(std::string_view subject, std::string_view group) c
   return !is_mqtt_internal(subject) &&
          (permissions == nullptr || permissions->may_subscribe_to_part(subject, group) ||
           (!parent.empty() && permissions->may_subscribe_to_part(parent, group)));
+}
+
+bool FilterSet::check_permitted(std::string_view subject, std::string_view group) const {
+  if (is_permitted(subject, group)) {
+    return true;
+  }
+  session_.log(LogLevel::error, "Subscription Violation - Subject " + in_quotes(subject));
+  return false;
 }
 
 std::vector<Filter*> FilterSet::under_sys() const {
@@ -54,7 +68,7 @@ void FilterSet::request_statistics(Filter& filter, bool is_new) const {
   }
 }
 
-Reason FilterSet::admit(std::string_view text, const ParsedFilter& parsed) {
+Reason FilterSet::admit(std::string_view text, const ParsedFilter& parsed, bool is_stored) {
   const Limits& limits = step_.options->limits;
   if (std::cmp_greater(parsed.subject.size() + parsed.group.size(), limits.max_control_line) ||
       (limits.max_subscription_tokens > 0 &&
@@ -63,8 +77,8 @@ Reason FilterSet::admit(std::string_view text, const ParsedFilter& parsed) {
                  "a topic filter exceeds max_control_line or max_subscription_tokens");
     return Reason::topic_filter_invalid;
   }
-  if (!is_permitted(parsed.subject, parsed.group)) {
-    session_.log(LogLevel::error, "Subscription Violation - Subject " + in_quotes(parsed.subject));
+  if (!check_permitted(parsed.subject, parsed.group) &&
+      !(is_stored && outlasts_denial(parsed.subject, parsed.group))) {
     return Reason::not_authorized;
   }
   if (size() >= session_.filters_max()) {
@@ -77,13 +91,16 @@ Reason FilterSet::admit(std::string_view text, const ParsedFilter& parsed) {
 }
 
 Reason FilterSet::put(std::string_view text, const ParsedFilter& parsed,
-                      const FilterOptions& options) {
+                      const FilterOptions& options, bool is_stored) {
   if (Filter* const known = find(text)) {
+    if (!is_stored && !check_permitted(parsed.subject, parsed.group)) {
+      return Reason::not_authorized;
+    }
     known->options = options;
     request_statistics(*known, false);
     return Reason::success;
   }
-  if (const Reason refusal = admit(text, parsed); is_failure(refusal)) {
+  if (const Reason refusal = admit(text, parsed, is_stored); is_failure(refusal)) {
     return refusal;
   }
   const std::string_view subject = parsed.subject;
@@ -168,9 +185,8 @@ std::vector<std::string> FilterSet::recheck() {
   std::vector<std::string> denied;
   for (const auto& [text, filter] : filters_) {
     mark_denials(*filter);
-    if (!is_permitted(filter->subject(), filter->group())) {
-      session_.log(LogLevel::error,
-                   "Subscription Violation - Subject " + in_quotes(filter->subject()));
+    if (!check_permitted(filter->subject(), filter->group()) &&
+        !outlasts_denial(filter->subject(), filter->group())) {
       denied.emplace_back(text);
     }
   }

@@ -51,21 +51,24 @@ class FilterSet {
   std::size_t subjects() const { return subjects_; }
   Filter* find(std::string_view text) const;
   std::vector<Filter*> under_sys() const;
-  // Adds the filter or replaces its options. Logs a refusal.
-  Reason put(std::string_view text, const ParsedFilter& parsed, const FilterOptions& options);
+  // Adds the filter or replaces its options. Logs a refusal. A filter of a resumed session
+  // `is_stored`: unless it is shared, it stays although it is denied, and gets no messages.
+  Reason put(std::string_view text, const ParsedFilter& parsed, const FilterOptions& options,
+             bool is_stored = false);
   bool remove(std::string_view text);
   void clear();
 
   // The filters that are not shared and take retained messages.
   std::vector<StateSubscription> for_retained() const;
-  // After a change of permissions: returns the filters that are no longer permitted.
+  // After a change of permissions: returns the shared filters that are no longer permitted.
   std::vector<std::string> recheck();
   // For stored messages, which may have been queued under other permissions.
   bool may_receive(std::string_view subject) const;
 
  private:
   bool is_permitted(std::string_view subject, std::string_view group) const;
-  Reason admit(std::string_view text, const ParsedFilter& parsed);
+  bool check_permitted(std::string_view subject, std::string_view group) const;  // and log
+  Reason admit(std::string_view text, const ParsedFilter& parsed, bool is_stored);
   void request_statistics(Filter& filter, bool is_new) const;
   void mark_denials(const Filter& filter) const;
 

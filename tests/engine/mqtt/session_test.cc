@@ -257,6 +257,23 @@ TEST(MqttSession, a_reload_applies_permissions_and_removes_users) {
   EXPECT_EQ(broker.disconnect_code(client), 0x87);
 }
 
+TEST(MqttSession, a_subscription_works_again_when_its_permission_returns) {
+  Options options = broker_options();
+  add_user(options, "nats");
+  User& user = add_user(options, "a");
+  Broker broker(options);
+  const int nats = broker.connect(R"({"user":"nats","pass":"nats"})");
+  const int client = broker.join("a");
+  broker.ask(client, subscribe("t"));
+  user.permissions.emplace().subscribe_allow = {"other"};
+  broker.reload(options);
+  broker.send(nats, "PUB t 1\r\n1\r\n");
+  user.permissions.reset();
+  broker.reload(options);
+  broker.send(nats, "PUB t 1\r\n2\r\n");
+  EXPECT_EQ(broker.take(client), publish("t", "2"));
+}
+
 TEST(MqttSession, max_keepalive_closes_a_silent_client_after_one_and_a_half_intervals) {
   Options options = broker_options();
   options.mqtt.max_keepalive = seconds(10);

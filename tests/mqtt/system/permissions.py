@@ -78,6 +78,19 @@ def retained_messages_follow_their_publisher(t):
             late.subscribe("home/+").receives(*served).disconnect()
 
 
+@case()
+def stored_subscription_outlasts_a_denial(t):
+    t.start(top=users('subscribe: "home.>"'))
+    t.persistent(**LAMP).subscribe("home/door").disconnect()
+    reload(t, top=users('subscribe: "garden.>"'))
+    admin, lamp = t.connect(**ADMIN), t.resume(**LAMP)
+    admin.publish("home/door", "denied")
+    lamp.receives().disconnect()
+    reload(t, top=users('subscribe: "home.>"'))
+    admin.publish("home/door", "queued")
+    t.resume(**LAMP).receives("queued")
+
+
 @case5()
 def delayed_will_follows_its_user(t):
     t.start(top=users('publish: "home.>"'))
