@@ -287,9 +287,8 @@ void AccountImports::erase(const Shadow& shadow) {
 
 bool AccountImports::asks(const Account& exporter, const ResponseTerms& earlier) const {
   return std::any_of(services_.begin(), services_.end(), [&](const auto& each) {
-    return each->exporter == &exporter &&
-           (each->terms->exported == earlier.exported ||
-            (!earlier.imported.empty() && is_subset(earlier.imported, each->terms->imported)));
+    return each->exporter == &exporter && !earlier.imported.empty() &&
+           is_subset(earlier.imported, each->terms->imported);
   });
 }
 

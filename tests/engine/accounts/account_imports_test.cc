@@ -444,6 +444,23 @@ TEST(AccountReload, an_answer_outlives_a_change_of_the_export_only_if_it_is_stil
   }
 }
 
+TEST(AccountReload, an_answer_ends_with_its_import_although_another_one_of_the_export_stays) {
+  std::vector<AccountOptions> accounts = exporter_and_importer();
+  accounts[1].service_imports = {{"A", "q.kept", "", false}, {"A", "q.lost", "", false}};
+  AccountStage stage(accounts);
+  stage.send('a', "SUB q.> 9\r\n");
+  stage.send('b', "SUB rep 2\r\n");
+  std::string answers;
+  for (const std::string name : {"lost", "kept"}) {
+    stage.send('b', "PUB q." + name + " rep 1\r\nx\r\n");
+    answers += "PUB " + word_of(stage.take('a'), 3) + " 4\r\n" + name + "\r\n";
+  }
+  accounts[1].service_imports.pop_back();
+  stage.reload(accounts);
+  stage.send('a', answers);
+  EXPECT_EQ(stage.take('b'), "MSG rep 2 4\r\nkept\r\n");
+}
+
 TEST(AccountReload, the_reply_to_an_answer_depends_on_the_imports_of_the_first_requester) {
   for (const bool is_revoked : {false, true}) {
     std::vector<AccountOptions> accounts = exporter_and_importer();
