@@ -49,6 +49,10 @@ class ClientSession : public ClientConnection {
   // What others want of it.
   bool deliver(Subscription& subscription, const PublishCommand& publish,
                const ClientConnection* from);
+  bool is_denied(const Subscription& subscription, std::string_view subject) const {
+    return subscription.filters_denied &&
+           permissions_->is_delivery_denied(subject, subscription.queue());
+  }
   // True if a plain subscription here takes the "no responders" status.
   bool send_no_responders(std::string_view reply, std::string_view subject);
   void send_lame_duck_info();

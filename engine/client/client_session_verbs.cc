@@ -506,8 +506,7 @@ bool ClientSession::deliver(Subscription& subscription, const PublishCommand& pu
   if (is_closing() || (this == from && !connect_.echo)) {
     return false;
   }
-  if (subscription.filters_denied &&
-      permissions_->is_delivery_denied(publish.subject, subscription.queue())) {
+  if (is_denied(subscription, publish.subject)) {
     return false;
   }
   if (subscription.delivered_max != 0 && subscription.delivered >= subscription.delivered_max)

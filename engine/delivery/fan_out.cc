@@ -7,6 +7,7 @@
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
 #include "engine/delivery/between_servers.h"
+#include "engine/delivery/denied_address.h"
 #include "engine/delivery/hub_groups.h"
 #include "engine/delivery/imported_origin.h"
 #include "engine/delivery/queue_reroute.h"
@@ -123,7 +124,9 @@ bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view su
   Subscription& original = *shadow.original;
   if (original.kind == SubscriptionKind::client && &fan.shown != &fan.publish) {
     // The import renames the delivery subject, not the subject of the stored message.
-    return original.session->deliver(original, fan.shown, fan.source.client);
+    return !(original.filters_denied &&
+             is_address_denied(original, shadow.rule->here_of(fan.publish.subject))) &&
+           original.session->deliver(original, fan.shown, fan.source.client);
   }
   RewrittenPublish message(fan.publish);
   message.set_subject(shadow.rule->here_of(fan.publish.subject));
@@ -150,7 +153,9 @@ bool offer(const FanOut& fan, Subscription& subscription) {
     return offer_shadow(fan, subscription);
   }
   ClientConnection& to = *subscription.session;
-  if (!has_room(fan, to)) {
+  if ((subscription.filters_denied && &fan.shown != &fan.publish &&
+       is_address_denied(subscription, fan.publish.subject)) ||
+      !has_room(fan, to)) {
     return false;
   }
   if (to.protocol() == ClientProtocol::nats) [[likely]] {
@@ -482,8 +487,8 @@ void send_over_links(const FanOut& fan, const LeaderChoice& leader) {
   fan.state.unfinished.clear();
 }
 
-bool is_nats_client(const Subscription& subscription) {
-  return subscription.kind != SubscriptionKind::shadow &&
+bool is_unfiltered_nats_client(const Subscription& subscription) {
+  return subscription.kind != SubscriptionKind::shadow && !subscription.filters_denied &&
          subscription.session->protocol() == ClientProtocol::nats;
 }
 
@@ -513,7 +518,7 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
   const bool is_local = wanted.peers.empty() && wanted.queues.empty() && source.trace == nullptr;
   bool taken = false;
   if (is_local && wanted.services.empty() && wanted.plain.size() == 1 &&
-      is_nats_client(*wanted.plain.front())) {
+      is_unfiltered_nats_client(*wanted.plain.front())) {
     Subscription& subscription = *wanted.plain.front();
     auto& to = static_cast<ClientSession&>(*subscription.session);
     ++state_.asked;

@@ -257,5 +257,40 @@ TEST(Streams, who_subscribes_after_the_push_consumer_was_made_gets_what_is_there
   EXPECT_TRUE(has(got, "MSG s.1 2 $JS.ACK.S.C.1.1.1.")) << got;
 }
 
+TEST(Streams, a_deny_on_an_inbox_hides_its_deliveries_from_a_wider_subscription) {
+  Options options = StreamsStage::default_options();
+  options.accounts.resize(2);
+  options.accounts[0].name = "A";
+  options.accounts[0].jetstream.emplace();
+  options.accounts[0].stream_exports.emplace_back().subject = "to.*";
+  options.accounts[1].name = "B";
+  options.accounts[1].stream_imports = {{"A", "to.*", "from.*"}};
+  for (const std::string name : {"A", "A2", "B"}) {
+    User& user = options.authorization.users.emplace_back();
+    user.name = user.password = name;
+    user.account = name.substr(0, 1);
+    if (name != "A") {
+      user.permissions.emplace().subscribe_deny = {name == "B" ? "from.secret" : "to.secret"};
+    }
+  }
+  options.authorization.no_auth_user = "A";
+  for (const char* const login : {R"({"verbose":false,"user":"A2","pass":"A2"})",
+                                  R"({"verbose":false,"user":"B","pass":"B"})"}) {
+    StreamsStage stage(options);
+    stage.add_stream("S");
+    stage.add_consumer("S", "C");
+    stage.ask("S.first", "x");
+    stage.ask("S.second", "x");
+    const int other = stage.shard.connect(login);
+    stage.shard.send(other, "SUB *.* 1\r\n");
+    stage.send("SUB to.secret 2\r\n");
+    EXPECT_TRUE(has(stage.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "to.secret", "1"), "S.first"));
+    stage.send("SUB to.open 3\r\n");
+    stage.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "to.open", "1");
+    const std::string seen = stage.shard.take(other);
+    EXPECT_TRUE(has(seen, "S.second") && !has(seen, "S.first")) << login << seen;
+  }
+}
+
 }  // namespace
 }  // namespace rubus::test
