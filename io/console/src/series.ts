@@ -42,6 +42,7 @@ export class Source {
   // The stream keeps every reading, so a live message only tells that there is more to read.
   isStreamComplete = false;
   private location?: Promise<void>;
+  private filled?: Message;  // the last that fillIn() has added; a retry reads it again
 
   constructor(readonly subject: string, signal: AbortSignal, known?: Message) {
     if (known) this.addLive(known);
@@ -56,8 +57,11 @@ export class Source {
     connectionEvents.addEventListener("disconnect", () => {
       heardUntil = this.latest ? secondsOf(this.latest) : 0;
     }, {signal});
-    connectionEvents.addEventListener("reconnect",
-      () => void this.fillIn(heardUntil, serverNow() / 1000, signal), {signal});
+    let filling = Promise.resolve();  // one after another, because their ranges can overlap
+    connectionEvents.addEventListener("reconnect", () => {
+      const [after, before] = [heardUntil, serverNow() / 1000];
+      filling = filling.then(() => this.fillIn(after, before, signal));
+    }, {signal});
   }
 
   // The last message of a burst may be among the skipped ones.
@@ -76,7 +80,9 @@ export class Source {
     const {subject} = this;
     const add = (message?: Message): void => {
       if (!message || secondsOf(message) <= after || secondsOf(message) >= before) return;
-      this.addLive(message);
+      const {filled} = this;
+      if (filled && message.seq <= filled.seq && secondsOf(message) <= secondsOf(filled)) return;
+      this.addLive(this.filled = message);
     };
     for (let left = fillAttemptsMax; left > 0 && !this.isStreamComplete && !signal.aborted;) {
       try {
