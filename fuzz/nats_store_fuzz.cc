@@ -84,6 +84,10 @@ void run_target(std::string_view input) {
     const auto again = archive::read_sources_file(archive::sources_file(*file));
     law(again.has_value() && again->sources == file->sources, "source positions survive");
   }
+  if (archive::read_schedules_file(input).has_value()) {
+    law(!archive::read_schedules_file(input.substr(0, input.size() - 1)).has_value(),
+        "a truncated file of schedules is rejected");
+  }
   if (const auto state = archive::read_consumer_file(input, input.size())) {
     check_consumer(*state);
   }

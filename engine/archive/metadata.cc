@@ -18,6 +18,7 @@ namespace {
 
 constexpr std::string_view consumer_file_header = "\x16\x02";  // magic and version
 constexpr char sources_file_version = 1;
+constexpr char schedules_file_version = 1;
 constexpr std::int64_t nanoseconds_per_second = seconds(1).nanoseconds;
 
 WallTime valid_or_zero(WallTime time) { return is_valid_time(time) ? time : WallTime(); }
@@ -132,6 +133,29 @@ std::string sources_file(const SourcesFile& content) {
     writer.text(source.identity);
   }
   return file;
+}
+
+// ---- sched.db -----------------------------------------------------------------------------------
+
+std::optional<SchedulesFile> read_schedules_file(std::string_view file) {
+  PackReader reader(file);
+  const std::string_view header = reader.take(1 + 2 * sizeof(std::uint64_t));
+  if (reader.failed() || header.front() != schedules_file_version) {
+    return std::nullopt;
+  }
+  auto left = load<std::uint64_t>(header.data() + 1);
+  SchedulesFile content{load<std::uint64_t>(header.data() + 1 + sizeof left), std::nullopt};
+  for (; left > 0; --left) {
+    const std::string_view subject_size = reader.take(sizeof(std::uint16_t));
+    if (reader.failed()) {
+      return std::nullopt;
+    }
+    reader.take(load<std::uint16_t>(subject_size.data()));
+    const WallTime due{reader.signed_number()};
+    reader.number();  // the schedule's sequence
+    content.first_due = std::min(due, content.first_due.value_or(due));
+  }
+  return reader.is_done() ? std::optional(content) : std::nullopt;
 }
 
 // ---- stream state -------------------------------------------------------------------------------

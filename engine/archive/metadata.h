@@ -42,6 +42,13 @@ struct SourcesFile {
 std::optional<SourcesFile> read_sources_file(std::string_view file);
 std::string sources_file(const SourcesFile& content);
 
+// The file sched.db.
+struct SchedulesFile {
+  std::uint64_t next_sequence = 0;  // it reflects the stream's messages before this one
+  std::optional<WallTime> first_due;
+};
+std::optional<SchedulesFile> read_schedules_file(std::string_view file);
+
 struct StreamState {
   std::uint64_t messages = 0;
   std::uint64_t bytes = 0;

@@ -126,6 +126,13 @@ bool SchedulePattern::matches_day(std::int64_t day_number) const {
          (needs_both ? by_day && by_weekday : by_day || by_weekday);
 }
 
+std::optional<WallTime> SchedulePattern::resume(WallTime due, WallTime time,
+                                                const TimeZone& zone) const {
+  const Duration since_occurrence{
+      interval_ > Duration() ? (time - due).nanoseconds % interval_.nanoseconds : 0};
+  return next(time - since_occurrence, zone);
+}
+
 std::optional<WallTime> SchedulePattern::next(WallTime time, const TimeZone& zone) const {
   if (at_.has_value()) {
     return std::max(*at_, WallTime());

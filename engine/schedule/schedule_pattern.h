@@ -22,6 +22,8 @@ class SchedulePattern {
   bool repeats() const { return !at_.has_value(); }
   // The time of @at, else the first occurrence after `time`. Nothing if there is none.
   std::optional<WallTime> next(WallTime time, const TimeZone& zone) const;
+  // Like next(time), but an interval continues from the earlier occurrence `due`.
+  std::optional<WallTime> resume(WallTime due, WallTime time, const TimeZone& zone) const;
 
  private:
   struct Field {

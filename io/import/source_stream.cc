@@ -117,6 +117,7 @@ SourceStream::SourceStream(const fs::path& directory, const Progress& progress)
   state.messages = live_.count();
   state.first_sequence =
       state.last_sequence == 0 ? 0 : std::min(live_.next_present(1), state.last_sequence + 1);
+  read_schedules();
   read_source_positions();
   replica_.warnings = warnings_.size();
   for (const fs::path& consumer : subdirectories(directory / "obs")) {
@@ -175,6 +176,18 @@ void SourceStream::read_source_positions() {
     if (sources.size() < archive::source_states_max) {
       sources.push_back(std::move(copy.second));
     }
+  }
+}
+
+// After a crash the file can be behind. The restore then goes by the time of the last message.
+void SourceStream::read_schedules() {
+  const fs::path file = messages_ / "sched.db";
+  const std::optional<archive::SchedulesFile> saved =
+      fs::exists(file) ? archive::read_schedules_file(read_source_file(file)) : std::nullopt;
+  if (saved.has_value() && saved->first_due.has_value() &&
+      saved->next_sequence > replica_.state.last_sequence) {
+    replica_.state.sources.push_back(
+        {std::string(schedules_note), schedules_finished_before(*saved->first_due), {}});
   }
 }
 

@@ -35,6 +35,7 @@ class SourceStream {
   std::optional<archive::StreamIndex> read_index();
   void note_source(const archive::Message& message);
   void read_source_positions();
+  void read_schedules();
   void scan_block(std::uint64_t number, const std::optional<archive::StreamIndex>& index);
   void compare_with(const archive::StreamIndex& index);
   // Returns the size of an incomplete record at the end of the last block.

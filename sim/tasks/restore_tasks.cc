@@ -434,18 +434,22 @@ void restore_postponed_jobs(TaskWorld& world) {
   }
 }
 
+std::string schedule_headers(const std::string& pattern) {
+  return "NATS/1.0\r\nNats-Schedule: " + pattern + "\r\nNats-Schedule-Target: S.run\r\n\r\n";
+}
+
 // A repeating schedule has run, and its message is gone. A restore repeats no occurrence, and makes
 // up for one that was due after the backup.
 void restore_schedule(TaskWorld& world) {
   world.create_stream("S", R"(,"allow_msg_schedules":true)");
   const auto last = [&world] { return number_in(world.api("STREAM.INFO.S"), "last_seq"); };
-  world.send({"S.plan",
-              {},
-              "NATS/1.0\r\nNats-Schedule: @every 40s\r\nNats-Schedule-Target: S.run\r\n\r\n",
-              "job"});
+  const Instant start = world.now();
+  world.send({"S.plan", {}, schedule_headers("@every 40s"), "job"});
   world.wait(seconds(42));
   require(last() == 2, "a schedule has not run once");
   world.api("STREAM.PURGE.S", R"({"filter":"S.run"})");
+  world.wait(seconds(draw(world, 20)));
+  store_messages(world, "S.other", 1);
   const Backup backup = take_backup(world, "$JS.API.", "S", 4096);
   world.api("STREAM.DELETE.S");
   const bool is_overdue = one_in(world, 3);
@@ -457,10 +461,35 @@ void restore_schedule(TaskWorld& world) {
     world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", {});
   }
   world.wait(seconds(3));
-  const std::uint64_t expected = is_overdue ? 3 : 2;
+  const std::uint64_t expected = is_overdue ? 4 : 3;
   require(last() == expected, "a restore repeats or skips an occurrence");
-  world.wait(seconds(40));
-  require(last() == expected + 1, "a restored schedule does not continue");
+  world.wait(is_overdue ? seconds(40) : start + seconds(82) - world.now());
+  require(last() == expected + 1, "a restored schedule does not keep its interval");
+}
+
+// A backup starts while many schedules run at one time. Each has run once after the restore.
+void restore_burst_of_schedules(TaskWorld& world) {
+  constexpr std::uint64_t schedules = 300;
+  world.create_stream("S", R"(,"allow_msg_schedules":true)");
+  world.subscribe("first");
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"none",)"
+            R"("filter_subject":"S.run","deliver_subject":"first"}})");
+  for (std::uint64_t number = 0; number < schedules; ++number) {
+    world.send({"S.plan." + number_text(number), {}, schedule_headers("@every 30s"), {}});
+  }
+  world.wait(seconds(29));
+  for (int polls = 0; world.take_received().empty(); ++polls) {
+    require(polls < 30'000, "no schedule runs");
+    world.wait(microseconds(100));
+  }
+  const Backup backup = take_backup(world, "$JS.API.", "S", 65'536);
+  world.api("STREAM.DELETE.S");
+  world.wait(seconds(1));
+  restore_backup(world, "$JS.API.", backup, 65'536);
+  world.wait(seconds(15));
+  const std::string info = world.api("STREAM.INFO.S");
+  require(number_in(info, "messages") == 2 * schedules, "not every schedule ran once: " + info);
 }
 
 }  // namespace
@@ -472,6 +501,7 @@ std::vector<Task> restore_tasks() {
        .nodes = {3},
        .has_random_faults = false},
       {.name = "restores/account", .play = restore_busy_account},
+      {.name = "restores/burst", .play = restore_burst_of_schedules, .has_random_faults = false},
       {.name = "restores/postponed", .play = restore_postponed_jobs, .has_random_faults = false},
       {.name = "restores/scheduled", .play = restore_schedule, .has_random_faults = false},
       {.name = "restores/sequences", .play = repeat_sequences, .has_random_faults = false}};

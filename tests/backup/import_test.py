@@ -1,10 +1,11 @@
 """`rubus import` on stores that a real nats-server wrote."""
 
 import shutil
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from backup_case import PEER, BackupCase, main, peer_needs_tar, rubus, sp
+from backup_case import PEER, BackupCase, header, main, peer_needs_tar, rubus, sp
 
 
 def files_of(node):
@@ -56,6 +57,27 @@ class Imports(BackupCase):
         self.run_import(old, new, code=1)
         self.assertIn("--skip S/wide", self.run_import(old, new, code=1))
         self.run_import(old, new, "--skip", "S/wide")
+
+    def test_a_schedule_whose_message_is_gone_does_not_run_again(self):
+        if peer_needs_tar():
+            self.skipTest("older versions of nats-server may lack repeating schedules")
+        (old,), (new,) = self.servers(PEER), self.servers(rubus())
+        client = old.connect()
+        self.add_stream(client, "S", allow_msg_schedules=True)
+
+        def run(client, subject, pattern, last):
+            lines = f"Nats-Schedule: {pattern}\r\nNats-Schedule-Target: S.run"
+            self.put(client, subject, "x", header(lines))
+            return self.ask(client, "STREAM.INFO.S",
+                            until=lambda info: info["state"]["last_seq"] >= last)["state"]
+
+        due = time.gmtime(time.time() + 3)
+        run(client, "S.daily", f"{due.tm_sec} {due.tm_min} {due.tm_hour} * * *", 2)
+        self.must(client, "STREAM.PURGE.S", {"filter": "S.run"})
+        old.server.stop()
+        self.run_import(old, new)
+        state = run(new.connect(), "S.once", "@at 2020-01-01T00:00:00Z", 4)
+        self.assertEqual((state["last_seq"], state["messages"]), (4, 2))
 
     def test_source_positions_are_imported(self):
         if peer_needs_tar():

@@ -147,11 +147,8 @@ void ArchiveLoader::end_records(StreamHost& host) {
     host.writer().skip_to(contents.state.last_sequence);
     host.writer().submit(SkippedEntry{host.stream().stamp(contents.state.last_time)});
   }
-  if (!host.stream().schedules().queue().empty() &&
-      feature_level(context_) >= feature::restored_schedules) {
-    const WallTime until = std::clamp(host.stream().last_time(), WallTime(), context_.step.wall);
-    host.writer().submit(SourcePosition{
-        std::string(schedules_note), static_cast<std::uint64_t>(until.nanoseconds), {}});
+  if (feature_level(context_) >= feature::restored_schedules) {
+    restore_schedules(host, contents.state.sources, context_.step.wall);
   }
   restore_positions(host, contents.state.sources);
   if (contents.state.sources.empty() && ancestor_.has_value()) {

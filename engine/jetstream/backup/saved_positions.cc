@@ -19,7 +19,26 @@ std::vector<archive::SourceState> save_positions(const StreamHost& host) {
       saved.push_back({key, std::min(position.sequence, archive::sequence_max), position.identity});
     }
   }
+  if (const ScheduleTable::Queue& queue = stream.schedules().queue(); !queue.empty()) {
+    const std::string key(schedules_note);
+    saved.push_back({key,
+                     std::max(schedules_finished_before(queue.begin()->first),
+                              host.state().source_positions().find(key).sequence),
+                     {}});
+  }
   return saved;
+}
+
+void restore_schedules(StreamHost& host, const std::vector<archive::SourceState>& saved,
+                       WallTime wall) {
+  if (host.stream().schedules().queue().empty()) {
+    return;
+  }
+  const auto note = std::ranges::find(saved, schedules_note, &archive::SourceState::key);
+  const std::uint64_t finished =
+      note != saved.end() ? note->sequence : schedules_finished_before(host.stream().last_time());
+  host.writer().submit(SourcePosition{
+      std::string(schedules_note), std::min(finished, schedules_finished_before(wall)), {}});
 }
 
 void restore_positions(StreamHost& host, const std::vector<archive::SourceState>& saved) {

@@ -14,5 +14,8 @@ std::vector<archive::SourceState> save_positions(const StreamHost& host);
 // Call it after the last message, whose header may imply an earlier position. It leaves out the
 // sources that the stream's configuration does not have.
 void restore_positions(StreamHost& host, const std::vector<archive::SourceState>& saved);
+// Notes how far the schedules had run. Call it after the last message too.
+void restore_schedules(StreamHost& host, const std::vector<archive::SourceState>& saved,
+                       WallTime wall);
 
 }  // namespace rubus

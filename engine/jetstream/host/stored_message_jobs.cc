@@ -185,13 +185,15 @@ bool StoredMessageJobs::skip_restored(std::uint64_t sequence, const MessageView&
     stream_.schedules().erase(sequence);
     return true;
   }
-  const WallTime until{static_cast<std::int64_t>(
-      replica_.state().source_positions().find(std::string(schedules_note)).sequence)};
-  const std::optional<SchedulePattern> pattern = schedule_pattern(schedule);
-  if (stream_.schedules().due(sequence) > until || !pattern.has_value() || !pattern->repeats()) {
+  const SourcePosition note = replica_.state().source_positions().find(std::string(schedules_note));
+  const WallTime until = WallTime() + milliseconds(static_cast<std::int64_t>(note.sequence));
+  const WallTime due = *stream_.schedules().due(sequence);
+  const std::optional<SchedulePattern> pattern =
+      due > until ? std::nullopt : schedule_pattern(schedule);
+  if (!pattern.has_value() || !pattern->repeats()) {
     return false;
   }
-  if (const std::optional<WallTime> next = pattern->next(until, zone)) {
+  if (const std::optional<WallTime> next = pattern->resume(due, until, zone)) {
     stream_.schedules().set(sequence, std::max(*next, until + nanoseconds(1)));
   } else {
     stream_.schedules().erase(sequence);

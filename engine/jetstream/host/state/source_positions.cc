@@ -49,6 +49,11 @@ bool SourcePosition::read(PackReader& reader) {
   return !reader.failed();
 }
 
+std::uint64_t schedules_finished_before(WallTime first_due) {
+  constexpr std::int64_t unit = milliseconds(1).nanoseconds;
+  return static_cast<std::uint64_t>((std::max(first_due.nanoseconds, unit + 1) - 1) / unit);
+}
+
 std::string source_key(const SourceConfig& source) {
   std::string key = source.name;
   if (source.is_external) {

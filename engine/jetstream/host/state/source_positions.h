@@ -43,8 +43,10 @@ inline constexpr std::string_view earlier_note = "earlier.";
 inline constexpr std::string_view mirror_note = "mirror.";
 // An ExpiryLag: `sequence` is the lag in nanoseconds, and `identity` packs its two times.
 inline constexpr std::string_view expiry_note = "expiry.";
-// `sequence` is the time of a restored archive's last message, in nanoseconds. See ADR 36.
+// Before a restore, all schedules had run up to the time `sequence`, in milliseconds. See ADR 36.
 inline constexpr std::string_view schedules_note = "schedules.";
+// That `sequence`, from the earliest time at which a schedule may still have to run.
+std::uint64_t schedules_finished_before(WallTime first_due);
 // The header's value: "ORIGIN SEQUENCE FILTERS DESTINATIONS SUBJECT [IDENTITY]".
 void append_source_header(std::string& text, const SourcePosition& position,
                           std::string_view subject);
