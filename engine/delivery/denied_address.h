@@ -9,7 +9,7 @@
 
 namespace rubus {
 
-// An MQTT filter with a wildcard gets no deliveries at all.
+// An MQTT filter with a wildcard gets no deliveries at all, and a denied one is not in the index.
 inline bool is_address_denied(const Subscription& subscription, std::string_view address) {
   return subscription.session->protocol() == ClientProtocol::nats &&
          static_cast<const ClientSession&>(*subscription.session).is_denied(subscription, address);

@@ -116,7 +116,6 @@ Reason FilterSet::put(std::string_view text, const ParsedFilter& parsed,
     made->is_observer =
         queue.empty() && (filter->begins_with_wildcard || !session_.client().is_v5());
     owned_.append(made);
-    session_.bound_account().insert(made);
     ++step_.counters.subscriptions;
     ++subjects_;
     return made;
@@ -124,6 +123,7 @@ Reason FilterSet::put(std::string_view text, const ParsedFilter& parsed,
   const std::string_view parent = parent_subject(subject);
   filter->subscriptions = {subscribe(subject), parent.empty() ? nullptr : subscribe(parent)};
   mark_denials(*filter);
+  set_live(*filter, is_permitted(subject, parsed.group));
   request_statistics(*filter, true);
   ++step_.mqtt_workspace->statistics.filters;
   const std::string_view key = filter->text();
@@ -140,9 +140,9 @@ bool FilterSet::remove(std::string_view text) {
   filters_.erase(found);
   --step_.mqtt_workspace->statistics.filters;
   session_.release_memory(filter_bytes(text, filter->subject(), filter->group()));
+  set_live(*filter, false);
   for (Subscription* const subscription : filter->subscriptions) {
     if (subscription != nullptr) {
-      session_.bound_account().remove(subscription);
       --step_.counters.subscriptions;
       --subjects_;
       owned_.unlink(subscription);
@@ -155,6 +155,19 @@ bool FilterSet::remove(std::string_view text) {
 void FilterSet::clear() {
   while (!filters_.empty()) {
     remove(filters_.begin()->first);
+  }
+}
+
+void FilterSet::set_live(Filter& filter, bool is_live) const {
+  if (std::exchange(filter.is_live, is_live) == is_live) {
+    return;
+  }
+  for (Subscription* const subscription : filter.subscriptions) {
+    if (subscription != nullptr && is_live) {
+      session_.bound_account().insert(subscription);
+    } else if (subscription != nullptr) {
+      session_.bound_account().remove(subscription);
+    }
   }
 }
 
@@ -185,8 +198,8 @@ std::vector<std::string> FilterSet::recheck() {
   std::vector<std::string> denied;
   for (const auto& [text, filter] : filters_) {
     mark_denials(*filter);
-    if (!check_permitted(filter->subject(), filter->group()) &&
-        !outlasts_denial(filter->subject(), filter->group())) {
+    set_live(*filter, check_permitted(filter->subject(), filter->group()));
+    if (!filter->is_live && !outlasts_denial(filter->subject(), filter->group())) {
       denied.emplace_back(text);
     }
   }
@@ -203,8 +216,12 @@ bool FilterSet::may_receive(std::string_view subject) const {
   }
   // The shared filters are adjacent: '0' follows '/'.
   return std::any_of(filters_.lower_bound(std::string_view("$share/")),
-                     filters_.lower_bound(std::string_view("$share0")),
-                     [&](const auto& shared) { return is_allowed(shared.second->group()); });
+                     filters_.lower_bound(std::string_view("$share0")), [&](const auto& shared) {
+                       const std::string_view pattern = shared.second->subject();
+                       return (subject_matches(pattern, subject) ||
+                               subject_matches(parent_subject(pattern), subject)) &&
+                              is_allowed(shared.second->group());
+                     });
 }
 
 }  // namespace rubus::mqtt

@@ -30,7 +30,8 @@ struct Filter {
   Stored stored = Stored::as_asked;
   std::uint32_t last_change = 0;
   bool begins_with_wildcard = false;
-  bool awaits_statistics = false;                // see StatisticsFeed
+  bool is_live = false;            // the account has its subscriptions; not while it is denied
+  bool awaits_statistics = false;  // see StatisticsFeed
   std::array<Subscription*, 2> subscriptions{};  // the second may be null
 
   std::string_view text() const { return subscriptions[0]->sid(); }
@@ -70,6 +71,7 @@ class FilterSet {
   bool check_permitted(std::string_view subject, std::string_view group) const;  // and log
   Reason admit(std::string_view text, const ParsedFilter& parsed, bool is_stored);
   void request_statistics(Filter& filter, bool is_new) const;
+  void set_live(Filter& filter, bool is_live) const;
   void mark_denials(const Filter& filter) const;
 
   Session& session_;

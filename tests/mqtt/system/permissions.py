@@ -92,6 +92,34 @@ def stored_subscription_outlasts_a_denial(t):
 
 
 @case5()
+def denied_subscription_is_no_worker_of_a_consumer(t):
+    t.start(top=users('subscribe: "work.>"'))
+    lamp = t.connect(**LAMP).subscribe("work/1")
+    reload(t, top=users('subscribe: "garden.>"'))
+    admin = t.nats(user="admin").sub("reply")
+
+    def ask(subject, body):
+        return admin.pub(subject, body, reply="reply").message().payload
+
+    ask("$JS.API.STREAM.CREATE.S", '{"name":"S","subjects":["job"]}')
+    ask("job", "kept")
+    ask("$JS.API.CONSUMER.CREATE.S.C", '{"stream_name":"S","config":{"durable_name":"C",'
+        '"deliver_subject":"work.1","ack_policy":"none"}}')
+    lamp.receives()
+    equal(t.nats(user="admin").sub("work.1").message().payload, b"kept")
+
+
+@case5()
+def shared_subscription_opens_no_other_topic(t):
+    t.start(top=users('subscribe: "t.>"'))
+    lamp = t.persistent(**LAMP).subscribe("t/#")
+    reload(t, top=users('subscribe: "t.> g"'))
+    lamp.subscribe("$share/g/t/own")
+    t.connect(**ADMIN).publish("t/other", "denied")
+    lamp.receives()
+
+
+@case5()
 def delayed_will_follows_its_user(t):
     t.start(top=users('publish: "home.>"'))
     watcher = t.connect(**ADMIN).subscribe("home/+")
