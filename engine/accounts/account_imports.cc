@@ -285,10 +285,13 @@ void AccountImports::erase(const Shadow& shadow) {
 
 // ---- services ----
 
+// A response does not know the subject of its request, so a narrower import keeps it too.
 bool AccountImports::asks(const Account& exporter, const ResponseTerms& earlier) const {
   return std::any_of(services_.begin(), services_.end(), [&](const auto& each) {
     return each->exporter == &exporter && !earlier.imported.empty() &&
-           is_subset(earlier.imported, each->terms->imported);
+           (each->terms->exported == earlier.exported
+                ? subjects_overlap(earlier.imported, each->terms->imported)
+                : is_subset(earlier.imported, each->terms->imported));
   });
 }
 
