@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "engine/archive/message_block.h"
 #include "engine/jetstream/host/sourcing/origin_protocol.h"
 
 namespace rubus {
