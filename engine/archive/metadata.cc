@@ -150,7 +150,7 @@ std::optional<SchedulesFile> read_schedules_file(std::string_view file) {
     if (reader.failed()) {
       return std::nullopt;
     }
-    reader.take(load<std::uint16_t>(subject_size.data()));
+    reader.take(load<std::uint16_t>(&subject_size.front()));
     const WallTime due{reader.signed_number()};
     reader.number();  // the schedule's sequence
     content.first_due = std::min(due, content.first_due.value_or(due));
