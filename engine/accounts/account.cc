@@ -106,7 +106,6 @@ void Account::insert(Subscription* subscription) {
     ++*counter;
   }
   if (subscription->kind == SubscriptionKind::service && receives_imports(*subscription)) {
-    subscription->owner_next = nullptr;
     importing_services_.append(subscription);
   }
   if (imports_ != nullptr && imports_->has_streams() && receives_imports(*subscription)) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/checksum.h"
+#include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
 #include "engine/mqtt/session.h"
 #include "engine/routing/reserved_subjects.h"
@@ -28,6 +29,11 @@ bool outlasts_denial(std::string_view subject, std::string_view group) {
 }
 
 }  // namespace
+
+FilterSet::~FilterSet() {
+  ensure(subjects_ == 0, "only denied filters outlast their connection");
+  clear();
+}
 
 Filter* FilterSet::find(std::string_view text) const {
   const auto found = filters_.find(text);
@@ -115,9 +121,6 @@ Reason FilterSet::put(std::string_view text, const ParsedFilter& parsed,
     // MQTT 3 has no response topics. A shared subscription that declined would pass a request on.
     made->is_observer =
         queue.empty() && (filter->begins_with_wildcard || !session_.client().is_v5());
-    owned_.append(made);
-    ++step_.counters.subscriptions;
-    ++subjects_;
     return made;
   };
   const std::string_view parent = parent_subject(subject);
@@ -143,9 +146,6 @@ bool FilterSet::remove(std::string_view text) {
   set_live(*filter, false);
   for (Subscription* const subscription : filter->subscriptions) {
     if (subscription != nullptr) {
-      --step_.counters.subscriptions;
-      --subjects_;
-      owned_.unlink(subscription);
       Subscription::destroy(subscription);
     }
   }
@@ -158,15 +158,21 @@ void FilterSet::clear() {
   }
 }
 
-void FilterSet::set_live(Filter& filter, bool is_live) const {
+void FilterSet::set_live(Filter& filter, bool is_live) {
   if (std::exchange(filter.is_live, is_live) == is_live) {
     return;
   }
   for (Subscription* const subscription : filter.subscriptions) {
     if (subscription != nullptr && is_live) {
+      owned_.append(subscription);
       session_.bound_account().insert(subscription);
+      ++step_.counters.subscriptions;
+      ++subjects_;
     } else if (subscription != nullptr) {
       session_.bound_account().remove(subscription);
+      owned_.unlink(subscription);
+      --step_.counters.subscriptions;
+      --subjects_;
     }
   }
 }

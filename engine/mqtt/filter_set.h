@@ -2,7 +2,8 @@
 //
 // A filter that ends in "/#" has a second subscription for its parent level. A shared filter joins
 // a queue group named after both the share name and the filter, because NATS would merge groups of
-// equal name across subjects.
+// equal name across subjects. Invariant: a subscription is in the connection's list exactly while
+// it is in the account's index. Those of a denied filter are in neither.
 #pragma once
 
 #include <array>
@@ -46,9 +47,12 @@ class FilterSet {
  public:
   FilterSet(Session& session, StepContext& step, OwnedSubscriptions& owned)
       : session_(session), step_(step), owned_(owned) {}
+  ~FilterSet();
+  FilterSet(const FilterSet&) = delete;
+  FilterSet& operator=(const FilterSet&) = delete;
 
   std::size_t size() const { return filters_.size(); }
-  // A filter that ends in "/#" has two subjects.
+  // A filter that ends in "/#" has two subjects, and a denied one has none.
   std::size_t subjects() const { return subjects_; }
   Filter* find(std::string_view text) const;
   std::vector<Filter*> under_sys() const;
@@ -71,7 +75,7 @@ class FilterSet {
   bool check_permitted(std::string_view subject, std::string_view group) const;  // and log
   Reason admit(std::string_view text, const ParsedFilter& parsed, bool is_stored);
   void request_statistics(Filter& filter, bool is_new) const;
-  void set_live(Filter& filter, bool is_live) const;
+  void set_live(Filter& filter, bool is_live);
   void mark_denials(const Filter& filter) const;
 
   Session& session_;

@@ -110,6 +110,7 @@ class OwnedSubscriptions {
   bool empty() const { return first_ == nullptr; }
   void append(Subscription* subscription) {
     subscription->owner_previous = last_;
+    subscription->owner_next = nullptr;
     (last_ == nullptr ? first_ : last_->owner_next) = subscription;
     last_ = subscription;
   }

@@ -257,6 +257,46 @@ TEST(MqttSession, a_reload_applies_permissions_and_removes_users) {
   EXPECT_EQ(broker.disconnect_code(client), 0x87);
 }
 
+Options importing_options(bool is_denied, bool has_second_import) {
+  Options options = broker_options();
+  options.accounts.resize(2);
+  User& user = add_user(options, "a");
+  options.accounts[0].name = user.account = "A";
+  if (is_denied) {
+    user.permissions.emplace().subscribe_allow = {"other"};
+  }
+  options.accounts[0].jetstream.emplace();
+  options.accounts[0].stream_imports.push_back({"B", "t.>", ""});
+  if (has_second_import) {
+    options.accounts[0].stream_imports.push_back({"B", "z", ""});
+  }
+  options.accounts[1].name = add_user(options, "b").account = "B";
+  options.accounts[1].stream_exports.emplace_back().subject = ">";
+  return options;
+}
+
+// Each pair of bits in `history` is the configuration after one reload.
+TEST(MqttSession, a_filter_gets_one_copy_or_none_after_any_changes_of_permissions_and_imports) {
+  for (unsigned history = 0; history < 64; ++history) {
+    SCOPED_TRACE(history);
+    Broker broker(importing_options(false, false));
+    const int exporter =
+        broker.connect(R"({"user":"b","pass":"b","headers":true,"no_responders":true})");
+    broker.send(exporter, "SUB reply 1\r\n");
+    const int client = broker.join("a");
+    broker.ask(client, subscribe("t/1") + subscribe("other") + subscribe("t/2/#"));
+    for (const unsigned state : {history, history >> 2U, history >> 4U}) {
+      const bool is_denied = (state & 1U) != 0;
+      broker.reload(importing_options(is_denied, (state & 2U) != 0));
+      broker.send(exporter, "PUB t.1 1\r\nx\r\nPUB t.2.3 1\r\ny\r\n");
+      EXPECT_EQ(broker.take(client), is_denied ? "" : publish("t/1", "x") + publish("t/2/3", "y"));
+    }
+    broker.hang_up(client);
+    broker.send(exporter, "PUB t.1 reply 1\r\nx\r\n");
+    EXPECT_TRUE(has(broker.take(exporter), "NATS/1.0 503"));
+  }
+}
+
 TEST(MqttSession, a_subscription_works_again_when_its_permission_returns) {
   Options options = broker_options();
   add_user(options, "nats");
