@@ -285,13 +285,9 @@ void AccountImports::erase(const Shadow& shadow) {
 
 // ---- services ----
 
-// A response does not know the subject of its request, so a narrower import keeps it too.
-bool AccountImports::asks(const Account& exporter, const ResponseTerms& earlier) const {
-  return std::any_of(services_.begin(), services_.end(), [&](const auto& each) {
-    return each->exporter == &exporter && !earlier.imported.empty() &&
-           (each->terms->exported == earlier.exported
-                ? subjects_overlap(earlier.imported, each->terms->imported)
-                : is_subset(earlier.imported, each->terms->imported));
+bool AccountImports::asks(const Account& exporter, std::string_view request) const {
+  return !request.empty() && std::ranges::any_of(services_, [&](const auto& each) {
+    return each->exporter == &exporter && subject_matches(each->terms->imported, request);
   });
 }
 
@@ -304,8 +300,9 @@ std::optional<ServiceResponses::Key> AccountImports::redirect_reply(const Reques
   const MessageOrigin origin = message.command().origin;
   ServiceResponses& responses = asked.exporter->responses(accounts_);
   const std::optional<std::int64_t> batch = batch_of_pull(message.command());
-  const ServiceResponses::Key key = responses.expect(importer_, reply, origin.is_reply_restricted,
-                                                     asked.terms, batch.value_or(1));
+  const ServiceResponses::Key key =
+      responses.expect(importer_, message.command().subject, reply, origin.is_reply_restricted,
+                       asked.terms, batch.value_or(1));
   message.set_origin({origin.kind, false});
   const Options& options = *accounts_.step.options;
   // The longer subject must still fit a control line.

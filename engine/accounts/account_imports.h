@@ -64,8 +64,8 @@ class AccountImports {
   void renew_shadows(Subscription& original);
   static void drop_shadows(Subscription& original);
 
-  // Some service import goes to that export, or takes all subjects that the earlier import took.
-  bool asks(const Account& exporter, const ResponseTerms& earlier) const;
+  // True if a service import leads to that subject of the exporter.
+  bool asks(const Account& exporter, std::string_view request) const;
   bool on_request(std::uint32_t number, const MessageSource& source, const PublishCommand& publish);
   // True if the account has no JetStream and imports another account's API in its place. The
   // server then leaves requests to the import instead of answering "not enabled".

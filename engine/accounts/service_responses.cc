@@ -44,10 +44,6 @@ std::optional<std::uint64_t> number_of(std::string_view text) {
   return number;
 }
 
-std::size_t units_of(std::string_view reply) {
-  return 1 + reply.size() / ServiceResponses::unit_bytes;
-}
-
 bool is_acknowledgement(std::string_view reply) { return reply.substr(0, 8) == "$JS.ACK."; }
 
 }  // namespace
@@ -89,7 +85,7 @@ std::string ServiceResponses::subject_naming_requester(Key key) const {
     subject.push_back(account_name_digits[static_cast<unsigned char>(byte) / 16U]);
     subject.push_back(account_name_digits[static_cast<unsigned char>(byte) % 16U]);
   }
-  return subject.append(".").append(response->reply);
+  return subject.append(".").append(response->reply());
 }
 
 std::pair<const Account*, std::string_view> ServiceResponses::requester_named_in(
@@ -107,24 +103,28 @@ std::pair<const Account*, std::string_view> ServiceResponses::requester_named_in
   return {accounts.find(name), subject.substr(end + 1)};
 }
 
-ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_view reply,
-                                               bool is_reply_restricted,
+ServiceResponses::Key ServiceResponses::expect(Account& importer, std::string_view request,
+                                               std::string_view reply, bool is_reply_restricted,
                                                std::shared_ptr<const ResponseTerms> terms,
                                                std::int64_t answers) {
-  const std::size_t units = units_of(reply);
+  const Instant deadline = accounts_.step.now + terms->threshold;
+  std::string subjects;
+  subjects.reserve(request.size() + reply.size());
+  subjects.append(request).append(reply);
+  Response response{&importer,
+                    std::move(subjects),
+                    std::move(terms),
+                    deadline,
+                    deadline,
+                    std::max<std::int64_t>(answers, 1),
+                    static_cast<std::uint32_t>(request.size()),
+                    is_reply_restricted};
+  const std::size_t units = response.units();
   while (units_ + units > units_max ||
          (units_ > units_min && !accounts_.step.memory.admits_reply(memory_.bytes()))) {
     forget_oldest();
   }
   const Key key = fresh_key();
-  const Instant deadline = accounts_.step.now + terms->threshold;
-  Response response{&importer,
-                    std::string(reply),
-                    std::move(terms),
-                    deadline,
-                    deadline,
-                    is_reply_restricted,
-                    std::max<std::int64_t>(answers, 1)};
   list(key, response);
   pending_.insert(key, std::move(response));
   units_ += units;
@@ -139,7 +139,7 @@ ServiceResponses::Share& ServiceResponses::share_of(const Response& response) {
 void ServiceResponses::list(Key key, const Response& response) {
   Share& share = share_of(response);
   share.expiries.insert({response.listed, key});
-  share.units += units_of(response.reply);
+  share.units += response.units();
   arm(share);
 }
 
@@ -147,7 +147,7 @@ void ServiceResponses::unlist(Key key, const Response& response) {
   Share& share = share_of(response);
   const std::size_t erased = share.expiries.erase({response.listed, key});
   ensure(erased == 1, "a response is in the share of its importer");
-  share.units -= units_of(response.reply);
+  share.units -= response.units();
 }
 
 // Any status but a heartbeat ends a pull request.
@@ -213,7 +213,7 @@ void ServiceResponses::forget(Key key) {
     return;
   }
   unlist(key, *found);
-  units_ -= units_of(found->reply);
+  units_ -= found->units();
   memory_.set(units_ * unit_bytes);
   pending_.erase(key);
 }
@@ -229,7 +229,7 @@ void ServiceResponses::forget_unasked(const Account& changed) {
       ensure(found != nullptr, "an expiry entry has its response");
       const Account& client = found->is_reversed ? exporter_ : *found->importer;
       const Account& service = found->is_reversed ? *found->importer : exporter_;
-      if (&client == &changed && !changed.imports()->asks(service, *found->terms)) {
+      if (&client == &changed && !changed.imports()->asks(service, found->request())) {
         unasked.push_back(each.key);
       }
     }
@@ -260,15 +260,16 @@ bool ServiceResponses::on_response(const MessageSource& source, const PublishCom
     return false;
   }
   RewrittenPublish message(publish);
-  message.set_subject(response.reply);
+  message.set_subject(std::string(response.reply()));
   MessageOrigin origin = publish.origin;
-  origin.kind = response_origin(origin.kind, response.reply, response.is_reply_restricted);
+  origin.kind = response_origin(origin.kind, response.reply(), response.is_reply_restricted);
   std::optional<Key> further;
   if (is_trace) {
     message.set_reply({});
   } else if (!publish.reply.empty() && !is_acknowledgement(publish.reply)) {
     ServiceResponses& back = response.importer->responses(accounts_);
-    further = back.expect(exporter_, publish.reply, origin.is_reply_restricted, response.terms);
+    further = back.expect(exporter_, response.request(), publish.reply, origin.is_reply_restricted,
+                          response.terms);
     back.pending_.find(*further)->is_reversed = !response.is_reversed;
     origin.is_reply_restricted = false;
     message.set_reply(back.subject_of(*further));
@@ -300,7 +301,7 @@ std::vector<ServiceResponses::Owed> ServiceResponses::first_owed(std::size_t cou
       }
       const Response* const found = pending_.find(each.key);
       ensure(found != nullptr, "an expiry entry has its response");
-      owed.push_back({subject_of(each.key), found->importer->name(), found->reply});
+      owed.push_back({subject_of(each.key), found->importer->name(), found->reply()});
     }
   }
   return owed;
@@ -313,7 +314,7 @@ std::pair<const Account*, std::string_view> ServiceResponses::requester_of(
   if (found == nullptr) {
     return {};
   }
-  return {found->importer, found->reply};
+  return {found->importer, found->reply()};
 }
 
 std::optional<ServiceResponses::Owed> ServiceResponses::owed_for(std::string_view subject) const {

@@ -41,7 +41,7 @@ struct ResponseTerms {
 
 class ServiceResponses {
  public:
-  // A response takes one unit, and one for each unit_bytes of its reply subject.
+  // A response takes one unit, and one for each unit_bytes of its two subjects.
   static constexpr std::size_t units_max = 65'536;
   static constexpr std::size_t unit_bytes = 256;
   // The memory budget can lower the limit to this.
@@ -54,9 +54,11 @@ class ServiceResponses {
   ServiceResponses& operator=(const ServiceResponses&) = delete;
 
   // From now on an answer to subject_of(key) goes to `reply` in `importer`. After `answers`
-  // messages, a stream of responses has probably ended; see ShareKey.
-  Key expect(Account& importer, std::string_view reply, bool is_reply_restricted,
-             std::shared_ptr<const ResponseTerms> terms, std::int64_t answers = 1);
+  // messages, a stream of responses has probably ended; see ShareKey. `request` is the subject of
+  // the request in the service's account.
+  Key expect(Account& importer, std::string_view request, std::string_view reply,
+             bool is_reply_restricted, std::shared_ptr<const ResponseTerms> terms,
+             std::int64_t answers = 1);
   std::string subject_of(Key key) const;
   // subject_of(key) + ".<importer in hex>.<reply>". For a pull request that may leave this shard or
   // server: the consumer can then watch the requester's inbox.
@@ -103,13 +105,18 @@ class ServiceResponses {
  private:
   struct Response {
     Account* importer = nullptr;
-    std::string reply;
+    std::string subjects;  // the request's, then the reply's
     std::shared_ptr<const ResponseTerms> terms;
     Instant deadline;
     Instant listed;  // where its expiry entry stands
-    bool is_reply_restricted = false;
     std::int64_t answers_due = 1;
+    std::uint32_t request_size = 0;
+    bool is_reply_restricted = false;
     bool is_reversed = false;  // the service waits: its response had a reply subject
+
+    std::string_view request() const { return std::string_view(subjects).substr(0, request_size); }
+    std::string_view reply() const { return std::string_view(subjects).substr(request_size); }
+    std::size_t units() const { return 1 + subjects.size() / unit_bytes; }
   };
   struct Expiry {
     Instant deadline;

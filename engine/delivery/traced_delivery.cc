@@ -20,7 +20,7 @@ class TraceReturnPath {
       : trace_(trace),
         responses_(to.responses(accounts)),
         key_(responses_.expect(
-            from, trace.destination, false,
+            from, {}, trace.destination, false,
             std::make_shared<const ResponseTerms>(ResponseTerms{
                 ResponseType::stream, seconds(10), std::string(trace_response_name), {}}))),
         destination_(std::exchange(trace.destination, responses_.subject_of(key_))),

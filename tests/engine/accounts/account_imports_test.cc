@@ -461,16 +461,20 @@ TEST(AccountReload, an_answer_ends_with_its_import_although_another_one_of_the_e
   EXPECT_EQ(stage.take('b'), "MSG rep 2 4\r\nkept\r\n");
 }
 
-TEST(AccountReload, an_answer_outlives_an_import_that_is_narrowed_to_its_subject) {
+TEST(AccountReload, a_narrowed_import_keeps_only_the_answers_to_its_subjects) {
   std::vector<AccountOptions> accounts = exporter_and_importer();
   accounts[1].service_imports = {{"A", "q.*", "", false}};
   AccountStage stage(accounts);
   stage.send('a', "SUB q.> 9\r\n");
-  stage.send('b', "SUB rep 2\r\nPUB q.b rep 1\r\nx\r\n");
-  const std::string answer = "PUB " + word_of(stage.take('a'), 3) + " 1\r\nb\r\n";
-  accounts[1].service_imports[0].subject = "q.b";
+  stage.send('b', "SUB rep 2\r\n");
+  std::string answers;
+  for (const std::string name : {"a", "b"}) {
+    stage.send('b', "PUB q." + name + " rep 1\r\nx\r\n");
+    answers += "PUB " + word_of(stage.take('a'), 3) + " 1\r\n" + name + "\r\n";
+  }
+  accounts[0].service_exports[0].subject = accounts[1].service_imports[0].subject = "q.b";
   stage.reload(accounts);
-  stage.send('a', answer);
+  stage.send('a', answers);
   EXPECT_EQ(stage.take('b'), "MSG rep 2 1\r\nb\r\n");
 }
 
