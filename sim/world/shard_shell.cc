@@ -1,6 +1,7 @@
 #include "sim/world/shard_shell.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/text_number.h"
 #include "sim/meter/block_counter.h"
@@ -111,7 +112,7 @@ void ShardShell::on_arrival(Wire& wire, std::size_t end) {
 void ShardShell::on_space(Wire& wire, std::size_t end, Instant now) {
   if (Socket* socket = socket_of({wire.number, end}); socket != nullptr && socket->is_open) {
     if (knobs_.cpu_millicores > 0) {
-      is_writable_ = is_writable_ || !socket->outbox.empty();
+      is_writable_ = is_writable_ || !socket->outbox().empty();
     } else {
       flush(*socket, now);
     }
@@ -208,9 +209,13 @@ std::size_t ShardShell::collect() {
     taken += has_priority(place) ? 0 : bytes;
     total += bytes;
     const Pipe& pipe = socket->wire->to(socket->end);
-    if (pipe.is_at_end()) {
+    // As in production, only a read that returns nothing shows the end.
+    if (socket->is_paused) {
+      continue;
+    }
+    if (pipe.is_at_end() && bytes == 0) {
       close(*socket, CloseCause::peer_closed);
-    } else if (pipe.has_arrived() && !socket->is_paused) {
+    } else if (pipe.has_arrived() || pipe.is_at_end()) {
       readable_.push_back(place);
     }
   }
@@ -299,12 +304,12 @@ void ShardShell::take_fresh(ConnectionId id) {
   }
   std::uint64_t skip = socket->queued;
   std::uint64_t total = 0;
-  const std::size_t begin = socket->outbox.size();
+  const std::size_t begin = socket->bytes.size();
   for (const ByteView& view : driver_.waiting(id)) {
     total += view.size;
     const std::size_t skipped = static_cast<std::size_t>(std::min<std::uint64_t>(skip, view.size));
     skip -= skipped;
-    socket->outbox.append(view.data + skipped, view.size - skipped);
+    socket->bytes.append(view.data + skipped, view.size - skipped);
   }
   if (total < socket->queued) {
     // Only a close that throws the queue away may take bytes back.
@@ -318,12 +323,12 @@ void ShardShell::take_fresh(ConnectionId id) {
   }
   socket->queued = total;
   if (tamper) {
-    std::string fresh = socket->outbox.substr(begin);
+    std::string fresh = socket->bytes.substr(begin);
     tamper(*socket->wire, fresh);
-    socket->outbox.replace(begin, std::string::npos, fresh);
+    socket->bytes.replace(begin, std::string::npos, fresh);
   }
-  if (socket->outbox.size() > begin) {
-    fresh_.push_back({socket->wire, std::string_view(socket->outbox).substr(begin), total});
+  if (socket->bytes.size() > begin) {
+    fresh_.push_back({socket->wire, std::string_view(socket->bytes).substr(begin), total});
   }
 }
 
@@ -332,7 +337,7 @@ void ShardShell::check_stability(const Socket& socket, std::size_t bytes) {
   std::size_t at = 0;
   for (const ByteView& view : driver_.waiting(socket.id)) {
     const std::size_t size = std::min(view.size, bytes - at);
-    if (socket.outbox.compare(at, size, view.data, size) != 0) {
+    if (socket.outbox().compare(at, size, view.data, size) != 0) {
       violations.push_back("bytes changed while they waited to be sent to connection " +
                            number_text(socket.wire->number));
       return;
@@ -347,7 +352,7 @@ void ShardShell::check_stability(const Socket& socket, std::size_t bytes) {
 
 // What one write can carry, given the socket buffer and the limits on bytes and iovecs.
 std::size_t ShardShell::write_size(const Socket& socket) {
-  std::size_t size = std::min(socket.outbox.size(), socket.wire->from(socket.end).space());
+  std::size_t size = std::min(socket.outbox().size(), socket.wire->from(socket.end).space());
   if (knobs_.write_bytes > 0) {
     size = std::min(size, static_cast<std::size_t>(knobs_.write_bytes));
   }
@@ -371,25 +376,28 @@ std::size_t ShardShell::write_size(const Socket& socket) {
 }
 
 void ShardShell::flush(Socket& socket, Instant now) {
-  if (socket.is_unreported || (socket.outbox.empty() && !(tamper && socket.queued > 0))) {
+  if (socket.is_unreported || (socket.outbox().empty() && !(tamper && socket.queued > 0))) {
     return;
   }
   Pipe& pipe = socket.wire->from(socket.end);
   const std::size_t size = write_size(socket);
-  if (size == 0 && !socket.outbox.empty()) {
+  if (size == 0 && !socket.outbox().empty()) {
     return;
   }
   if (!tamper) {
     check_stability(socket, size);
   }
-  const std::string_view written = std::string_view(socket.outbox).substr(0, size);
+  const std::string_view written = socket.outbox().substr(0, size);
   pipe.send(now, written);
   ++work_.system_calls;
   work_.bytes += size;
   if (on_written) {
     on_written(*socket.wire, written);
   }
-  socket.outbox.erase(0, size);
+  socket.sent += size;
+  if (2 * socket.sent >= socket.bytes.size()) {
+    socket.bytes.erase(0, std::exchange(socket.sent, 0));
+  }
   // With a tamper the two byte counts differ; the shard then hears of everything at once.
   const std::uint64_t reported = tamper ? socket.queued : size;
   if (reported > 0) {
@@ -432,7 +440,7 @@ void ShardShell::flush_all(Instant now) {
       continue;
     }
     flush(socket, now);
-    if (socket.is_closing && socket.outbox.empty() && !socket.is_unreported) {
+    if (socket.is_closing && socket.outbox().empty() && !socket.is_unreported) {
       close(socket, CloseCause::peer_closed);
     }
   }

@@ -68,9 +68,12 @@ class ShardShell {
     bool is_closing = false;          // close after flush was asked for
     bool is_unreported = false;       // a BytesSent is on its way to the shard
     std::uint64_t queued = 0;         // waits in the shard, sent but unreported bytes included
-    std::string outbox;               // the same bytes, as they are to be sent
+    std::string bytes;                // a copy of the queue, as it goes on the wire
+    std::size_t sent = 0;             // of `bytes`; erasing after each write takes quadratic time
     std::size_t next_read_bytes = 0;  // as the engine requested
     Instant linger_until = Instant::never();
+
+    std::string_view outbox() const { return std::string_view(bytes).substr(sent); }
   };
 
   // A wire may lead from a shard to itself: only with the end is it a socket.
