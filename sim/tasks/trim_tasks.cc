@@ -137,6 +137,36 @@ void expire_with_markers(TaskWorld& world) {
           "not every key has its marker: " + info);
 }
 
+// The index of an interest stream is on a slow disk. Deleting a device's consumer reads little of
+// it. Deleting the one with the backlog takes long, but the publishes that wait are not refused.
+void release_a_backlog(TaskWorld& world) {
+  world.create_stream("A", R"(,"retention":"interest")");
+  for (const std::string name : {"backlog", "device", "live"}) {
+    add_consumer(world, name, R"("ack_policy":"explicit","filter_subject":"A.)" + name + "\"");
+  }
+  store_messages(world, "A.device", 1);
+  publish_many(
+      world, [](std::uint64_t /*at*/) { return "A.backlog"; }, 60'000);
+  store_messages(world, "A.device", 1);
+  world.wait(seconds(5));
+  world.nodes()[0].slow_disks(milliseconds(400), world.now() + seconds(26));
+  world.subscribe("answer");
+  world.send({"$JS.API.CONSUMER.DELETE.A.device", "deleted", {}, {}});
+  world.send({"A.live", "answer", {}, "x"});
+  world.wait(seconds(10));
+  require(world.take_received().size() == 1, "a deletion searches the backlog of other consumers");
+
+  constexpr std::uint64_t publishes = 15;
+  world.send({"$JS.API.CONSUMER.DELETE.A.backlog", "deleted", {}, {}});
+  for (std::uint64_t count = 0; count < publishes; ++count) {
+    world.send({"A.live", "answer", {}, "x"});
+    world.wait(seconds(1));
+  }
+  require(world.take_received().empty(), "a publish is answered during the removal");
+  world.wait(seconds(10));
+  require(messages_in(world) == publishes + 1, "the stream has other messages than the live ones");
+}
+
 }  // namespace
 
 std::vector<Task> trim_tasks() {
@@ -159,6 +189,12 @@ std::vector<Task> trim_tasks() {
                    .store_mib = 128,
                    .memory_mib = 256,
                    .has_random_faults = false});
+  tasks.push_back({.name = "trims/backlog",
+                   .play = release_a_backlog,
+                   .nodes = {1},
+                   .store_mib = 16,
+                   .has_random_faults = false,
+                   .configure = [](Scenario& scenario) { scenario.knobs.index_cache = 0; }});
   return tasks;
 }
 

@@ -25,6 +25,8 @@ class QueueLimits {
   std::uint64_t bytes() const { return bytes_; }
   // If false, the caller refuses the request.
   bool admits() const;
+  // The work that its requests wait for has advanced, so they are not stuck.
+  void note_progress() { progress_at_ = context_.step.now; }
 
  protected:
   // `charged` is the part of `bytes` that the block pool does not count.

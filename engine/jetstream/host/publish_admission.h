@@ -59,6 +59,7 @@ class PublishAdmission {
   bool has_capacity() const;
 
   bool has_queued() const { return !queue_.empty(); }
+  void note_progress() { queue_.note_progress(); }
   std::size_t queued() const { return queue_.size(); }
   bool has_open_batches() const { return !atomic_batches_.empty() || !fast_batches_.empty(); }
   FastBatches& fast_batches() { return fast_batches_; }

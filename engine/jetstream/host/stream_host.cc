@@ -359,6 +359,8 @@ bool StreamHost::continue_index_work(bool is_serving) {
   checkpoints_.drop_purged_parts();  // those that a start has found
   const bool is_live = is_serving && replica_.has_leader_role();
   const bool has_waited = state().is_busy();
+  const std::size_t waiters = replica_.waiters_.size();
+  const bool has_pages = !state().wants_index_pages();
   replica_.state_.consumers().set_replaying(!is_live);
   replica_.state_.continue_entry();
   const bool is_valid = replay_.continue_backlog();
@@ -382,6 +384,10 @@ bool StreamHost::continue_index_work(bool is_serving) {
   }
   if (is_live) {
     schedule_trim();
+  }
+  if (is_live && ((has_waited && has_pages) || replica_.waiters_.size() < waiters)) {
+    replica_.waiters_.note_progress();
+    admission_->note_progress();
   }
   if ((is_busy() || state().consumers().is_counting()) && !state().wants_index_pages()) {
     request_index_work();

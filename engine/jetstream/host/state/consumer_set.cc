@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/routing/subject.h"
+
 namespace rubus {
 
 Consumer* ConsumerSet::find(std::string_view name) const {
@@ -49,12 +51,14 @@ bool ConsumerSet::has_acknowledged(std::uint64_t sequence, const StreamSubject& 
   });
 }
 
-ConsumerSet::Sequences ConsumerSet::take_unneeded_range(const MessageTable& messages) {
+ConsumerSet::Suspects ConsumerSet::take_suspects(const MessageTable& messages) {
+  constexpr std::size_t listed_subjects_max = 256;
   std::vector<std::string> patterns = std::exchange(suspected_patterns_, {});
   if (std::exchange(suspects_all_, false)) {
     patterns = {">"};
   }
-  Sequences range{messages.end(), 0};
+  Suspects found{messages.end(), 0, {}};
+  bool is_listed = true;
   const auto add = [&](const StreamSubject& subject) {
     // A consumer needs every match from its next sequence on.
     std::uint64_t end = subject.last + 1;
@@ -66,13 +70,22 @@ ConsumerSet::Sequences ConsumerSet::take_unneeded_range(const MessageTable& mess
         return true;
       }
     }
-    range = {std::min(range.first, subject.not_before), std::max(range.end, end)};
+    found.first = std::min(found.first, subject.not_before);
+    found.end = std::max(found.end, end);
+    is_listed =
+        is_listed && found.subjects.size() < listed_subjects_max && !has_wildcard(subject.name());
+    if (is_listed) {
+      found.subjects.emplace_back(subject.name());
+    }
     return true;
   };
   for (const std::string& pattern : patterns) {
     messages.subjects().for_each_matching(pattern, add);
   }
-  return range;
+  if (!is_listed) {
+    found.subjects.clear();
+  }
+  return found;
 }
 
 // A consumer that tracks messages outside its filter has to learn of every removal.

@@ -22,9 +22,10 @@ class ConsumerSet {
     std::uint64_t listed = 0;   // all but direct consumers
     std::uint64_t limited = 0;  // those that count towards max_consumers
   };
-  struct Sequences {
+  struct Suspects {
     std::uint64_t first = 0;
     std::uint64_t end = 0;
+    std::vector<std::string> subjects;  // empty: any
   };
   enum class Removal : std::uint8_t { other, deleted, erased, displaced };
   struct RemovalEffect {
@@ -60,7 +61,7 @@ class ConsumerSet {
   bool has_acknowledged(std::uint64_t sequence, const StreamSubject& subject) const;
   // Bounds the messages that no consumer needs, by subjects and without reading the index. The
   // caller removes them all; until the next call the set tracks where further ones can arise.
-  Sequences take_unneeded_range(const MessageTable& messages);
+  Suspects take_suspects(const MessageTable& messages);
   // For a change outside this class after which any message may be unneeded.
   void suspect_all_messages() { suspects_all_ = true; }
 

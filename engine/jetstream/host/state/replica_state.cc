@@ -308,7 +308,7 @@ void ReplicaState::apply_retention(std::uint64_t sequence) {
   const bool is_exclusive = retention == Retention::workqueue && !consumers_.feeds_streams();
   if (!is_exclusive &&
       (!unchecked_.empty() || !stream_.messages().load(sequence, Prefetch::later))) {
-    unchecked_.push_back({sequence, sequence + 1});
+    unchecked_.push_back({stream_.messages(), sequence, sequence + 1, {}});
   } else if (is_exclusive || !is_needed(sequence)) {
     stream_.remove(sequence);
   }
@@ -316,7 +316,8 @@ void ReplicaState::apply_retention(std::uint64_t sequence) {
 
 void ReplicaState::remove_without_interest() {
   if (stream_.config().retention == Retention::interest) {
-    unchecked_.push_back(consumers_.take_unneeded_range(stream_.messages()));
+    auto [first, end, subjects] = consumers_.take_suspects(stream_.messages());
+    unchecked_.push_back({stream_.messages(), first, end, std::move(subjects)});
     check_interest();
   }
 }
@@ -325,8 +326,15 @@ void ReplicaState::check_interest() {
   const MessageTable& messages = stream_.messages();
   constexpr std::uint64_t work_per_check = 8;
   for (std::uint64_t checked = 0; !unchecked_.empty(); unchecked_.pop_front()) {
-    auto& [at, end] = unchecked_.front();
-    for (at = messages.next(at); at < std::min(end, messages.end()); at = messages.next(at + 1)) {
+    RetentionCheck& check = unchecked_.front();
+    for (;; check.pass()) {
+      if (!check.seek(messages)) {
+        return;
+      }
+      const std::uint64_t at = check.position();
+      if (check.is_done(messages)) {
+        break;
+      }
       messages.pages().charge(work_per_check);
       if (stream_.is_removing() ||
           (++checked > removals_per_slice_min && !messages.pages().may_work()) ||

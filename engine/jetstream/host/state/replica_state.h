@@ -20,6 +20,7 @@
 #include "engine/jetstream/host/state/entry_backlog.h"
 #include "engine/jetstream/host/state/payload_pin.h"
 #include "engine/jetstream/host/state/read_pins.h"
+#include "engine/jetstream/host/state/retention_check.h"
 #include "engine/jetstream/host/state/source_positions.h"
 #include "engine/jetstream/host/state/stream_entries.h"
 #include "engine/jetstream/host/state/usage_charge.h"
@@ -208,7 +209,7 @@ class ReplicaState {
   ConsumerSet consumers_;
   EntryBacklog backlog_;
   // Messages of an interest stream that go if no consumer needs them.
-  SlimDeque<ConsumerSet::Sequences> unchecked_;
+  SlimDeque<RetentionCheck> unchecked_;
   UsageCharge usage_;
   ReleasedPayloads released_;
   SourcePositions source_positions_;
