@@ -105,4 +105,8 @@ SessionLink& SessionLinks::open(Account& account, const SessionRequest& request,
   return static_cast<mqtt_state::StateService*>(this)->open(account, request, client);
 }
 
+bool SessionLinks::follows_pause() const {
+  return static_cast<const mqtt_state::StateService*>(this)->follows_pause();
+}
+
 }  // namespace rubus::mqtt

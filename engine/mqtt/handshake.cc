@@ -91,6 +91,7 @@ SessionRequest Handshake::session_request() const {
   request.expiry = request.is_version_5 || connect_.clean_start ? connect_.session_expiry
                                                                 : session_never_expires;
   request.receive_maximum = connect_.limits.receive_maximum;
+  request.follows_pause = follows_pause;
   if (connect_.will.has_value()) {
     request.will_delay = connect_.will->properties.number(PropertyId::will_delay).value_or(0);
   }

@@ -30,7 +30,8 @@ class Handshake {
   // Without the will's message.
   SessionRequest session_request() const;
 
-  MaybeError overload;  // found at accept, and reported once the client's version is known
+  MaybeError overload;         // found at accept, and reported once the client's version is known
+  bool follows_pause = false;  // at accept
 
  private:
   MaybeError settle_client_id();

@@ -18,9 +18,8 @@ constexpr std::size_t username_bytes_shown = 256;
 constexpr std::size_t control_packet_bytes_min = 65'536;  // whatever max_payload is
 
 ConnectionType connection_type(const ConnectionOpened& opened) {
-  return opened.transport != nullptr && opened.transport->is_websocket
-             ? ConnectionType::mqtt_websocket
-             : ConnectionType::mqtt;
+  const bool is_websocket = opened.transport != nullptr && opened.transport->is_websocket;
+  return is_websocket ? ConnectionType::mqtt_websocket : ConnectionType::mqtt;
 }
 
 }  // namespace
@@ -37,6 +36,7 @@ Session::Session(SessionContext& context, const ConnectionOpened& opened, Client
 void Session::open() {
   log(LogLevel::debug, "Client connection created");
   ++statistics().awaiting_connect;
+  handshake_->follows_pause = context_.mqtt_links->follows_pause();
   apply_limits();
   memory_.set(connection_bytes + (transport_ == nullptr ? 0 : transport_->memory_bytes));
   if (!has_memory_for(0, "connection") || exceeds_max_connections()) {

@@ -146,7 +146,12 @@ class Session final : public ClientConnection, private SessionClient {
     const bool has_read_enough =
         is_packet_deferred_ && (intake_.held() >= 64 || intake_.held_bytes() >= 16'384 ||
                                 context_.step.memory.is_loaded());
-    settle_intake(has_read_enough || is_blocked(), framer_.missing_bytes());
+    settle_intake(has_read_enough || (is_blocked() && !watches_for_close()),
+                  framer_.missing_bytes());
+  }
+  // Only a read shows that the client has abandoned its CONNECT.
+  bool watches_for_close() const {
+    return handshake_ != nullptr && handshake_->follows_pause && !has_unread_input();
   }
   bool is_input_delayed() const { return intake_.is_paused() || is_packet_deferred_; }
   bool has_pending_publishes() const { return link_ != nullptr && link_->has_pending_publishes(); }

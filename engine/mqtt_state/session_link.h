@@ -63,6 +63,7 @@ struct SessionRequest {
   std::uint16_t receive_maximum = 0xFFFF;
   std::optional<StateMessage> will;
   std::uint32_t will_delay = 0;  // seconds
+  bool follows_pause = false;    // the client may have given up, and connected elsewhere
 };
 
 // The values are MQTT 5 reason codes.
@@ -181,6 +182,8 @@ class SessionLinks {
  public:
   // on_session_opened() or on_session_lost() follows within ten seconds.
   SessionLink& open(Account& account, const SessionRequest& request, SessionClient& client);
+  // True just after a pause of a clustered server.
+  bool follows_pause() const;
 
  protected:
   ~SessionLinks() = default;

@@ -384,6 +384,53 @@ void leave_a_paused_server(TaskWorld& world) {
   bridge.disconnect();
 }
 
+// A plug gives up its CONNECT to a paused server, and connects to another one.
+void give_up_a_connect(TaskWorld& world) {
+  Node& paused = world.nodes()[world.random().below(3)];
+  MqttDevice first(world, with_status("plug", "home/plug"));
+  MqttDevice second(world, with_status(one_in(world, 2) ? "plug" : "plug-2", "home/plug"));
+  MqttDevice home(world, {.id = "home", .filter = "home/plug"});
+  MqttDevice idle(world, {.id = "idle", .is_persistent = false, .filter = "home/plug"});
+  first.server = idle.server = &paused;
+  second.server = home.server = &world.nodes()[(paused.number() + 1) % 3];
+  home.subscribe();
+  if (one_in(world, 2)) {
+    idle.subscribe();  // its gateway then resumes with a channel and a recent commit index
+  }
+  world.inject({FaultKind::freeze, {paused.number()}, {}, 2'500'000 + draw(world, 6'000'000), 0});
+  keep_connected(world, {&first, &home}, milliseconds(500));
+  first.disconnect();
+  second.report("home/plug", online, 1);
+  keep_connected(world, {&second, &home}, seconds(30));
+  require(std::ranges::count(home.delivered, offline) == 0, "an abandoned CONNECT has an effect");
+  idle.disconnect();
+  second.disconnect();
+  home.disconnect();
+}
+
+// A sensor retains readings at QoS 0 until its server notices that it is cut off, or for longer.
+void report_into_an_outage(TaskWorld& world) {
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  MqttDevice home(world, {.id = "home", .filter = "home/reading", .filter_qos = 0});
+  sensor.server = home.server = &world.nodes()[world.random().below(3)];
+  home.subscribe();
+  sensor.report("home/reading", 1, 1);
+  world.inject({FaultKind::partition, {home.server->number()}, {}, 8'000'000, 0});
+  const std::uint64_t last = one_in(world, 2) ? 6 : 12;
+  for (std::uint64_t reading = 2; reading <= last; ++reading) {
+    sensor.report("home/reading", reading, 0);
+    keep_connected(world, {&sensor, &home}, milliseconds(500));
+  }
+  keep_connected(world, {&sensor, &home}, seconds(20));
+  // The batch that had left, with reading 2, comes again unless the gateway keeps a later value.
+  require(std::ranges::count(home.delivered, 3) == 1 &&
+              (last == 6 || std::ranges::is_sorted(home.delivered)),
+          "a subscriber's readings run backwards");
+  require_values(world, {{"home/reading", last}});
+  sensor.disconnect();
+  home.disconnect();
+}
+
 void use_mqtt(Scenario& scenario) { scenario.knobs.mqtt = 1; }
 
 void limit_the_queue(Scenario& scenario) {
@@ -451,10 +498,26 @@ void boot_with_stale_clocks(TaskWorld& world) {
   require(number_in(world.api("STREAM.INFO.A"), "messages") == 0, "messages do not expire");
 }
 
+void add_cluster_tasks(std::vector<Task>& tasks) {
+  for (Task task : {
+           Task{.name = "features/mqtt_abandoned", .play = abandon_a_connection},
+           Task{.name = "features/mqtt_paused", .play = leave_a_paused_server},
+           Task{.name = "features/mqtt_given_up", .play = give_up_a_connect},
+           Task{.name = "features/mqtt_outage_readings", .play = report_into_an_outage},
+           Task{.name = "features/mqtt_unstored", .play = lose_an_unstored_value},
+           Task{.name = "features/mqtt_lost_routes", .play = lose_the_routes},
+       }) {
+    task.nodes = {3};
+    task.has_random_faults = false;
+    task.configure = use_mqtt;
+    tasks.push_back(std::move(task));
+  }
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_tasks() {
-  return {
+  std::vector<Task> tasks = {
       {.name = "features/mqtt_queue_old", .play = overflow_a_queue, .configure = limit_the_queue},
       {.name = "features/mqtt_queue_new",
        .play = overflow_a_queue,
@@ -492,27 +555,9 @@ std::vector<Task> mqtt_tasks() {
        .play = leave_before_a_stop,
        .has_random_faults = false,
        .configure = use_mqtt},
-      {.name = "features/mqtt_abandoned",
-       .play = abandon_a_connection,
-       .nodes = {3},
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/mqtt_paused",
-       .play = leave_a_paused_server,
-       .nodes = {3},
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/mqtt_unstored",
-       .play = lose_an_unstored_value,
-       .nodes = {3},
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/mqtt_lost_routes",
-       .play = lose_the_routes,
-       .nodes = {3},
-       .has_random_faults = false,
-       .configure = use_mqtt},
   };
+  add_cluster_tasks(tasks);
+  return tasks;
 }
 
 }  // namespace rubus::sim

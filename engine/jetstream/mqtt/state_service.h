@@ -32,6 +32,7 @@ class StateService final : public mqtt::SessionLinks {
 
   mqtt::SessionLink& open(Account& account, const mqtt::SessionRequest& request,
                           mqtt::SessionClient& client);
+  bool follows_pause() const { return context_.unread_for > Duration(); }
   // Call outside any fan-out, before the streams end their round.
   // Returns false if MQTT is not in use.
   bool run();

@@ -68,6 +68,18 @@ def last_reading_before_a_reset_counts(t):
 
 
 @case5()
+def late_will_yields_to_a_successor_but_not_to_a_heartbeat(t):
+    t.start()
+    watcher = t.connect().subscribe("+/status", 1)
+    for name in ("plug", "host"):
+        t.connect(keep_alive=1, will=p.Will(f"{name}/status", f"{name} gone", retain=True))
+    let_pass(0.2)
+    t.connect(will=p.Will("plug/status", retain=True)).publish("plug/status", "back", retain=True)
+    t.connect().publish("host/status", "beat", retain=True)
+    watcher.receives("back", "beat", "host gone")
+
+
+@case5()
 def devices_that_share_a_slow_hash_all_log_in(t):
     folder = write_files(t)
     (folder / "users").write_text(f"plug:{hashed('plug', 300_000)}\n")

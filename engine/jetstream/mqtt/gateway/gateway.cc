@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/jetstream/mqtt/gateway/provisional.h"
 #include "engine/text/quoted.h"
 
 namespace rubus::mqtt_state {
@@ -108,7 +109,7 @@ void Gateway::on_event(Event& event) {
   } else if (const auto* const live = std::get_if<Live>(&event.notice)) {
     const ConnectionKey& publisher = live->live.publisher;
     const Link* const own = publisher.gateway == context_.id ? find(publisher.connection) : nullptr;
-    context_.live.on_live(*live, own == nullptr ? nullptr : own->client());
+    context_.live.on_live(*live, own == nullptr ? nullptr : own->client(), context_.unstored);
     context_.uplink.acknowledge();
   } else if (const auto* const unstored = std::get_if<Unstored>(&event.notice)) {
     context_.live.note_unordered(unstored->subject);
@@ -202,6 +203,9 @@ void Gateway::set_degraded(bool is_now) {
     }
   } else {
     context_.step.log(LogLevel::info, account + " commits again");
+    if (!context_.uplink.has_batch()) {
+      skip_replaced_retained(context_);
+    }
     has_only_unregistered_ = context_.clients.size() == context_.unregistered;
     // The coordinator did not know that this gateway had subscribers, and has served the others.
     if (context_.has_peers && (std::exchange(may_be_unregistered_, false) ||

@@ -14,6 +14,8 @@ namespace rubus::mqtt_state {
 namespace {
 
 constexpr Duration connect_timeout = seconds(8);
+// Lets the session read the end of an abandoned connection, which must not replace a later one.
+constexpr Duration connect_delay_after_pause = milliseconds(250);
 constexpr Duration capacity_poll_interval = milliseconds(100);
 constexpr Duration slow_subscriber_delay = milliseconds(100);
 // Less than the time for which the coordinator lets a successor wait.
@@ -29,13 +31,14 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
       number_(number),
       client_(&client),
       will_(context, commands_, number, request),
-      connecting_(std::make_unique<Connecting>(
-          Connecting{{std::string(request.client_id), request.clean_start, request.expiry,
-                      will_.encoded(), request.will_delay, 0, 0},
-                     context.step.now + connect_timeout,
-                     std::nullopt,
-                     false,
-                     std::nullopt})),
+      connecting_(std::make_unique<Connecting>(Connecting{
+          {std::string(request.client_id), request.clean_start, request.expiry, will_.encoded(),
+           request.will_delay, 0, 0},
+          context.step.now + (request.follows_pause ? connect_delay_after_pause : Duration()),
+          context.step.now + connect_timeout,
+          std::nullopt,
+          false,
+          std::nullopt})),
       window_(static_cast<std::uint16_t>(
           std::clamp<std::int64_t>(context.step.options->mqtt.max_ack_pending, 1,
                                    std::max<std::int64_t>(request.receive_maximum, 1)))),
@@ -143,13 +146,17 @@ void Link::on_notice(const Notice& notice) {
 // ---- connection ---------------------------------------------------------------------------------
 
 void Link::try_connect() {
+  const Instant now = context_.step.now;
+  if (client_ != nullptr && is_connecting() && now < connecting_->begins_at) {
+    wake_at(connecting_->begins_at);
+    return;
+  }
   if (client_ != nullptr && !is_opened_ && context_.is_degraded) {
     open_locally();
   }
   if (client_ == nullptr || !is_connecting()) {
     return;
   }
-  const Instant now = context_.step.now;
   if (!is_opened_) {
     if (now >= connecting_->deadline) {
       lose(StateResult::unavailable, "the stream $MQTT_state has no leader or cannot be written");

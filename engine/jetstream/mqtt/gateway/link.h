@@ -82,6 +82,7 @@ class Link final : public mqtt::SessionLink {
  private:
   struct Connecting {
     Connect request;
+    Instant begins_at;
     Instant deadline;
     std::optional<Instant> first_retry_at;
     bool is_submitted = false;

@@ -17,8 +17,10 @@ constexpr Duration refresh_delay = milliseconds(2500);  // more than two OutageN
 }  // namespace
 
 // A new leader executes a batch again if it was not logged. A retained message may then have
-// another place in the order, so it is delivered again.
-bool LiveReceiver::is_repeated(const LiveMessage& live, const StateMessage& message) {
+// another place in the order, so it is delivered again, unless the subscribers have a later one
+// that is about to be stored.
+bool LiveReceiver::is_repeated(const LiveMessage& live, const StateMessage& message,
+                               const UnstoredRetained& unstored) {
   if (live.serial == 0) {
     return false;
   }
@@ -26,21 +28,23 @@ bool LiveReceiver::is_repeated(const LiveMessage& live, const StateMessage& mess
     serials_.clear();
   }
   std::uint64_t& highest = serials_[live.publisher.gateway];
-  const bool is_known =
-      live.serial <= highest ||
-      (live.publisher.gateway == self_ && message.qos == 0 && live.serial <= answered_serial_);
+  const bool is_answered =
+      live.publisher.gateway == self_ && message.qos == 0 && live.serial <= answered_serial_;
+  const bool is_known = live.serial <= highest || is_answered;
   highest = std::max(highest, live.serial);
-  return is_known && !message.retain;
+  return message.retain ? is_answered && unstored.has_published(message.subject) : is_known;
 }
 
-void LiveReceiver::on_live(const Live& event, mqtt::SessionClient* publisher) {
+void LiveReceiver::on_live(const Live& event, mqtt::SessionClient* publisher,
+                           const UnstoredRetained& unstored) {
   const LiveMessage& live = event.live;
   if (event.is_replayed && live.position <= position_) {
     return;
   }
   position_ = live.position == 0 ? position_ : live.position;
   StateMessage message;
-  if (!decode(live.message, message) || !is_well_formed(message) || is_repeated(live, message)) {
+  if (!decode(live.message, message) || !is_well_formed(message) ||
+      is_repeated(live, message, unstored)) {
     return;
   }
   if (message.retain && !unordered_.empty()) {

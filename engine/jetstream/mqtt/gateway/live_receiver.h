@@ -3,6 +3,7 @@
 #pragma once
 
 #include "engine/jetstream/context/jetstream_context.h"
+#include "engine/jetstream/mqtt/gateway/unstored_retained.h"
 #include "engine/mqtt_state/protocol.h"
 
 namespace rubus::mqtt_state {
@@ -13,7 +14,7 @@ class LiveReceiver {
       : jetstream_(jetstream), account_(account), self_(self) {}
 
   // `publisher` is null unless that connection is open on this server.
-  void on_live(const Live& event, mqtt::SessionClient* publisher);
+  void on_live(const Live& event, mqtt::SessionClient* publisher, const UnstoredRetained& unstored);
   void on_watermark(const Watermark& watermark);
   // This gateway has delivered its own QoS 0 messages up to this serial without the coordinator.
   void on_answered_early(std::uint64_t serial) { answered_serial_ = serial; }
@@ -36,7 +37,8 @@ class LiveReceiver {
   void on_refreshed();
 
  private:
-  bool is_repeated(const LiveMessage& live, const StateMessage& message);
+  bool is_repeated(const LiveMessage& live, const StateMessage& message,
+                   const UnstoredRetained& unstored);
 
   JetStreamContext& jetstream_;
   Account& account_;

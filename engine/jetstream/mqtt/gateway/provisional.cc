@@ -65,6 +65,24 @@ void settle_retained(GatewayContext& context, const StateMessage& message,
   }
 }
 
+void skip_replaced_retained(GatewayContext& context) {
+  SortedSet<std::string_view> topics;
+  for (auto at = context.commands.rbegin(); at != context.commands.rend(); ++at) {
+    Command command;
+    const bool waits = at->is_answered && !at->verdict.has_value() && decode(at->bytes, command);
+    const auto* const ordered = waits ? std::get_if<OrderedPublish>(&command.action) : nullptr;
+    if (ordered == nullptr) {
+      continue;
+    }
+    const StateMessage& message = ordered->publish.message;
+    if (message.retain && message.qos == 0 &&
+        (!topics.insert(message.subject).second ||
+         context.unstored.has_published(message.subject))) {
+      at->verdict = Verdict::done;
+    }
+  }
+}
+
 void send_unstored_retained(GatewayContext& context, const StateSubscription& subscription,
                             mqtt::SessionClient* const& client) {
   const std::span identifiers(&subscription.identifier, subscription.identifier == 0 ? 0U : 1U);

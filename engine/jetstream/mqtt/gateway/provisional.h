@@ -21,6 +21,9 @@ void keep_retained(GatewayContext& context, std::string_view subject,
 // the one that a stored one replaces. A later one stays. `ordered` is null below feature level 4.
 void settle_retained(GatewayContext& context, const StateMessage& message,
                      const OrderedPublish* ordered, const Outcome& outcome);
+// At the end of an outage, while no batch is outstanding: subscribers have received the retained
+// QoS 0 messages that still wait for the coordinator, so only the last of each topic goes to it.
+void skip_replaced_retained(GatewayContext& context);
 // `client` is reset if the connection closes meanwhile.
 void send_unstored_retained(GatewayContext& context, const StateSubscription& subscription,
                             mqtt::SessionClient* const& client);

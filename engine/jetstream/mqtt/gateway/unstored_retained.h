@@ -27,6 +27,12 @@ class UnstoredRetained {
     const auto found = entries_.find(subject);
     return found == entries_.end() ? nullptr : &found->second;
   }
+  // True if a client has published on the topic during an outage. That message follows any at
+  // QoS 0 that was submitted, because such a submission erases it.
+  bool has_published(std::string_view subject) const {
+    const Entry* const entry = find(subject);
+    return entry != nullptr && entry->publisher != 0;
+  }
   void erase(std::string_view subject);
   void clear();
   // Visits the messages that a new subscription gets.
