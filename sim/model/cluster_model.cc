@@ -343,7 +343,12 @@ void ClusterModel::on_message(Session& session, const Frame& frame, Instant /*no
   counts_.across += source.node != session.node ? 1 : 0;
   check_form(session, message, frame);
   if (interest->is_ambiguous) {
-    message.groups.try_emplace(interest->queue, 0);  // this may be the group's copy
+    for (const Interest& each : interests_) {
+      if (each.session == &session && each.sid == frame.sid &&
+          is_match(each.subject, frame.subject)) {
+        message.groups.try_emplace(each.queue, 0);  // this may be the group's copy
+      }
+    }
     return;
   }
   if (++message.taken[interest] > 1) {
