@@ -24,9 +24,9 @@ class MqttDevice {
               [this] { return client_.is_connected() && client_.is_subscribed(); });
   }
 
-  // Does not wait, and does nothing before the last SUBSCRIBE has its answer.
+  // Does not wait, and does nothing while a device with a filter awaits a SUBACK.
   void try_subscribe(const std::string& filter, std::uint32_t qos) {
-    if (client_.is_subscribed()) {
+    if (client_.is_subscribed() || client_.settings().filter.empty()) {
       client_.subscribe(filter, qos);
     }
     poll();

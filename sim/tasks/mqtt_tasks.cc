@@ -187,6 +187,18 @@ void subscribe_during_updates(TaskWorld& world) {
     require(std::ranges::is_sorted(panel.delivered), "an older value follows the retained one");
     panel.disconnect();
   }
+  // A gateway without subscribers is sent the first of these two values, but not the second.
+  for (int round = 0; round < 10; ++round) {
+    MqttDevice panel(world, {.id = "late" + number_text(round), .is_persistent = false});
+    panel.connect();
+    sensor.send({"home/sensor", ++last, 0, true});
+    sensor.send({"home/sensor", ++last, 1, true});
+    world.wait(microseconds(draw(world, 2 * world.knobs().disk_us)));
+    panel.try_subscribe("home/#", 1);
+    panel.listen_until_silence();
+    require(panel.values["home/sensor"] == last, "a new subscriber ends with an older value");
+    panel.disconnect();
+  }
   sensor.disconnect();
 }
 
