@@ -1,6 +1,7 @@
 #include "engine/stream/filter_index.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "engine/routing/subject.h"
 
@@ -40,7 +41,11 @@ void FilterIndex::add(Owner owner, const std::vector<std::string>& patterns) {
     unfiltered_.insert(std::lower_bound(unfiltered_.begin(), unfiltered_.end(), owner), owner);
   }
   for (const std::string& pattern : patterns) {
-    shapes_[shape_of(pattern)][pattern].push_back(owner);
+    std::vector<Owner>& owners = shapes_[shape_of(pattern)][pattern];
+    if (const auto at = std::ranges::lower_bound(owners, owner);
+        at == owners.end() || *at != owner) {
+      owners.insert(at, owner);
+    }
   }
 }
 
@@ -66,18 +71,25 @@ const std::vector<FilterIndex::Owner>& FilterIndex::find(std::string_view subjec
   if (shapes_.empty()) {
     return unfiltered_;
   }
-  found_ = unfiltered_;
+  const std::vector<Owner>* result = &unfiltered_;
   for (const auto& [shape, patterns] : shapes_) {
     if (!apply_shape(shape, subject, pattern_)) {
       continue;
     }
-    if (const auto match = patterns.find(pattern_); match != patterns.end()) {
-      found_.insert(found_.end(), match->second.begin(), match->second.end());
+    const auto match = patterns.find(pattern_);
+    if (match == patterns.end()) {
+      continue;
     }
+    if (result->empty()) {
+      result = &match->second;
+      continue;
+    }
+    merged_.clear();
+    std::ranges::set_union(*result, match->second, std::back_inserter(merged_));
+    found_.swap(merged_);
+    result = &found_;
   }
-  std::sort(found_.begin(), found_.end());
-  found_.erase(std::unique(found_.begin(), found_.end()), found_.end());
-  return found_;
+  return *result;
 }
 
 }  // namespace rubus

@@ -28,9 +28,11 @@ class FilterIndex {
  private:
   std::vector<Owner> unfiltered_;
   // By shape, then by pattern. A shape has one character per token: '*', '>', or 't' for text.
+  // Owners ascend.
   SortedMap<std::string, SortedMap<std::string, std::vector<Owner>>> shapes_;
   mutable std::string pattern_;
   mutable std::vector<Owner> found_;
+  mutable std::vector<Owner> merged_;
 };
 
 }  // namespace rubus

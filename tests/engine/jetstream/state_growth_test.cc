@@ -311,6 +311,42 @@ TEST_F(StateGrowth, an_interest_stream_holds_exactly_what_its_consumers_need) {
   }
 }
 
+TEST_F(StateGrowth, a_new_filter_or_a_reset_releases_only_that_consumers_messages) {
+  stage->add_stream("S", R"(,"retention":"interest")");
+  create("C", R"("ack_policy":"explicit","filter_subjects":["S.a.*","S.b"])");
+  create("OTHER", R"("ack_policy":"explicit","filter_subjects":["S.a.1","S.c"])");
+  create("FIRST", R"("ack_policy":"explicit")");
+  stage->ask("$JS.API.CONSUMER.DELETE.S.FIRST", "");  // the first removal checks every subject
+  for (const char* const subject : {"S.a.1", "S.a.2", "S.b", "S.c"}) {
+    fill(subject, 3);
+  }
+  create("C", R"("ack_policy":"explicit","filter_subject":"S.b")");
+  EXPECT_EQ(stored("S"), 9U);
+  stage->ask("$JS.API.CONSUMER.RESET.S.C", R"({"seq":9})");
+  EXPECT_EQ(stored("S"), 7U);
+}
+
+TEST_F(StateGrowth, a_cumulative_ack_among_many_consumers_removes_its_messages_in_slices) {
+  stage.options.work_per_step = 500;
+  stage.restart();
+  stage->add_stream("S", R"(,"retention":"interest")");
+  constexpr int consumers = 20;
+  for (int number = 0; number < consumers; ++number) {
+    create("C" + std::to_string(number), R"("ack_policy":"all","filter_subject":"S.a")");
+  }
+  fill("S.a", 200);
+  std::vector<std::string> acks;
+  acks.reserve(consumers);
+  for (int number = 0; number < consumers; ++number) {
+    acks.push_back(ack_subject(pull("C" + std::to_string(number), 200)));
+  }
+  for (const std::string& ack : acks) {
+    EXPECT_EQ(stored("S"), 200U);
+    stage->ask(ack, "+ACK");
+  }
+  EXPECT_EQ(stored("S"), 0U);
+}
+
 TEST_F(StateGrowth, deleting_an_idle_consumer_also_removes_what_a_lost_one_left_behind) {
   stage->add_stream("S", R"(,"retention":"interest")");
   create("IDLE", R"("ack_policy":"explicit","filter_subject":"S.other")");

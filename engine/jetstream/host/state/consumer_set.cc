@@ -36,10 +36,30 @@ bool ConsumerSet::wants(std::string_view subject) const {
   });
 }
 
-bool ConsumerSet::needs(std::uint64_t sequence, const StreamSubject& subject) const {
-  return std::ranges::any_of(by_filter_.find(subject.name()), [&](std::uint32_t number) {
-    return !find(number)->is_done_with(sequence, subject.number);
-  });
+bool ConsumerSet::needs(const MessageTable& messages, std::uint64_t sequence) const {
+  const StreamSubject& subject = messages.subject_of(sequence);
+  const auto is_needed_by = [&](std::uint32_t number) {
+    const Consumer* const consumer = find(number);
+    last_needing_ = number;
+    return consumer != nullptr && !consumer->is_done_with(sequence, subject.number);
+  };
+  if (has_many() && is_needed_by(last_needing_)) {
+    return true;
+  }
+  const auto& matching = by_filter_.find(subject.name());
+  messages.pages().charge(work_of(matching.size()));
+  return std::ranges::any_of(matching, is_needed_by);
+}
+
+void ConsumerSet::suspect_messages_of(const Consumer& consumer) {
+  constexpr std::size_t patterns_max = 64;
+  const std::vector<std::string>& patterns = consumer.filter().patterns();
+  suspects_all_ =
+      suspects_all_ || patterns.empty() ||
+      (!suspected_patterns_.empty() && suspected_patterns_.size() + patterns.size() > patterns_max);
+  if (!suspects_all_) {
+    suspected_patterns_.insert(suspected_patterns_.end(), patterns.begin(), patterns.end());
+  }
 }
 
 bool ConsumerSet::has_acknowledged(std::uint64_t sequence, const StreamSubject& subject) const {
@@ -85,6 +105,9 @@ ConsumerSet::Suspects ConsumerSet::take_suspects(const MessageTable& messages) {
   if (!is_listed) {
     found.subjects.clear();
   }
+  std::ranges::sort(found.subjects);  // the patterns may overlap
+  found.subjects.erase(std::unique(found.subjects.begin(), found.subjects.end()),
+                       found.subjects.end());
   return found;
 }
 
@@ -144,7 +167,9 @@ void ConsumerSet::add(std::unique_ptr<Consumer> state) {
 }
 
 void ConsumerSet::configure(Consumer& consumer, const ConsumerConfig& config) {
-  suspects_all_ = suspects_all_ || !config.has_filter_of(consumer.config());
+  if (!config.has_filter_of(consumer.config())) {
+    suspect_messages_of(consumer);
+  }
   lasting_changes_ += consumer.config().is_lasting() || config.is_lasting() ? 1U : 0U;
   unindex(consumer);
   consumer.configure(config);
@@ -156,9 +181,8 @@ void ConsumerSet::remove(const Consumer& consumer) {
   counts_.listed -= consumer.config().is_direct ? 0U : 1U;
   counts_.limited -= consumer.config().feeds_stream() ? 0U : 1U;
   lasting_changes_ += consumer.config().is_lasting() ? 1U : 0U;
-  if (!suspects_all_ && consumer.needs_messages()) {
-    suspects_all_ = consumer.filter().matches_all() || !suspected_patterns_.empty();
-    suspected_patterns_ = consumer.filter().patterns();
+  if (consumer.needs_messages()) {
+    suspect_messages_of(consumer);
   }
   unindex(consumer);
   const std::uint32_t number = consumer.number();

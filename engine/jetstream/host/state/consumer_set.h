@@ -55,8 +55,8 @@ class ConsumerSet {
   std::vector<Consumer*> in_memory() const;
   // True if the filter of any consumer matches.
   bool wants(std::string_view subject) const;
-  // True if any consumer has yet to receive or acknowledge the message.
-  bool needs(std::uint64_t sequence, const StreamSubject& subject) const;
+  // True if any consumer has yet to receive or acknowledge the message. Charges its work.
+  bool needs(const MessageTable& messages, std::uint64_t sequence) const;
   // True if any consumer has acknowledged it.
   bool has_acknowledged(std::uint64_t sequence, const StreamSubject& subject) const;
   // Bounds the messages that no consumer needs, by subjects and without reading the index. The
@@ -64,6 +64,8 @@ class ConsumerSet {
   Suspects take_suspects(const MessageTable& messages);
   // For a change outside this class after which any message may be unneeded.
   void suspect_all_messages() { suspects_all_ = true; }
+  // The same for those that match the consumer's present filter.
+  void suspect_messages_of(const Consumer& consumer);
 
   void add(std::unique_ptr<Consumer> state);
   void configure(Consumer& consumer, const ConsumerConfig& config);
@@ -101,7 +103,8 @@ class ConsumerSet {
 
   ChangeLimit change_limit_;
   SortedMap<std::uint32_t, std::shared_ptr<Consumer>> by_number_;
-  mutable Consumer* recent_ = nullptr;  // of by_number_
+  mutable Consumer* recent_ = nullptr;      // of by_number_
+  mutable std::uint32_t last_needing_ = 0;  // it probably needs the next message too
   ByName by_name_;
   std::vector<Change> changes_;
   FilterIndex by_filter_;

@@ -292,7 +292,7 @@ bool ReplicaState::execute(const EventStep& step) {
     apply_retention(step.event.sequence);
   }
   if (step.event.may_release_messages()) {
-    consumers_.suspect_all_messages();
+    consumers_.suspect_messages_of(step.consumer);
     remove_without_interest();
   }
   return true;
@@ -306,8 +306,10 @@ void ReplicaState::apply_retention(std::uint64_t sequence) {
   }
   // In a work queue only the consumers of mirrors and sources overlap with others.
   const bool is_exclusive = retention == Retention::workqueue && !consumers_.feeds_streams();
+  const bool is_long = consumers_.has_many() && finished_.size() > removals_per_slice_min;
   if (!is_exclusive &&
-      (!unchecked_.empty() || !stream_.messages().load(sequence, Prefetch::later))) {
+      (!unchecked_.empty() || (is_long && !stream_.messages().pages().may_work()) ||
+       !stream_.messages().load(sequence, Prefetch::later))) {
     unchecked_.push_back({stream_.messages(), sequence, sequence + 1, {}});
   } else if (is_exclusive || !is_needed(sequence)) {
     stream_.remove(sequence);

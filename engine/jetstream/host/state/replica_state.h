@@ -149,7 +149,7 @@ class ReplicaState {
   bool may_lack_memory_consumers() const { return !may_fail_over_ && logs_memory_consumers(); }
   // True if any consumer needs this stored message, whose page is loaded.
   bool is_needed(std::uint64_t sequence) const {
-    return consumers_.needs(sequence, stream_.messages().subject_of(sequence));
+    return consumers_.needs(stream_.messages(), sequence);
   }
   // True if retention no longer keeps it. A work queue keeps what nobody has acknowledged.
   bool is_unneeded(std::uint64_t sequence) const;

@@ -12,12 +12,12 @@ const StreamSubject* RetainedTimes::find_stored(std::string_view subject) const 
   return log_.host.stream().messages().subjects().find(retained_subject(subject));
 }
 
-void RetainedTimes::note(std::string_view subject, const PublishTime& time, Kind kind) {
-  if (kind == Kind::plain && time.at + prompt_within >= log_.context.step.now &&
+void RetainedTimes::note(std::string_view subject, const PublishTime& time, bool is_will) {
+  if (!is_will && time.at + prompt_within >= log_.context.step.now &&
       find_stored(subject) != nullptr) {
     notes_.erase(subject);
   } else {
-    notes_.set(subject, {time, kind == Kind::will, log_.context.step.now});
+    notes_.set(subject, {time, is_will, log_.context.step.now});
   }
 }
 
@@ -49,10 +49,6 @@ bool RetainedTimes::is_outdated(std::string_view subject, const PublishTime& tim
 bool RetainedTimes::is_stored_from(std::string_view subject, std::uint64_t sequence) const {
   const StreamSubject* const stored = find_stored(subject);
   return stored != nullptr && stored->last >= sequence;
-}
-
-bool RetainedTimes::ends_with_plain_message(std::string_view subject) const {
-  return is_stored_from(subject, first_sequence_) && notes_.find(subject) == nullptr;
 }
 
 bool RetainedTimes::ends_with_will(std::string_view subject) const {

@@ -2,7 +2,7 @@
 // outage or as a will. The later publish wins, and no wall clock is consulted (ADR 111).
 //
 // StoreTimes knows when a message was stored. This remembers, for one term, the publish times that
-// differ from that, and those of wills, statuses and deletions.
+// differ from that, and those of wills and deletions.
 #pragma once
 
 #include "engine/jetstream/mqtt/coordinator/recent_notes.h"
@@ -25,11 +25,8 @@ class RetainedTimes {
  public:
   explicit RetainedTimes(StateLog& log) : log_(log) {}
 
-  // A status is a message on the topic of its publisher's will.
-  enum class Kind : std::uint8_t { plain, status, will };
-
   // After the topic's retained message was replaced or deleted.
-  void note(std::string_view subject, const PublishTime& time, Kind kind);
+  void note(std::string_view subject, const PublishTime& time, bool is_will);
   // A message that could not be stored will come again as a backfill. It is to win then against
   // what it would have replaced now, unless that was certainly published later.
   void note_refused(std::string_view subject, const PublishTime& time);
@@ -39,8 +36,6 @@ class RetainedTimes {
                    std::uint64_t seen_sequence) const;
   // Whether the topic's retained message has this sequence or a later one.
   bool is_stored_from(std::string_view subject, std::uint64_t sequence) const;
-  // Whether the topic's last message is known to be neither a will nor a status.
-  bool ends_with_plain_message(std::string_view subject) const;
   // Whether the topic's last message is known to be a will.
   bool ends_with_will(std::string_view subject) const;
   // Whether that will was stored after `at`.
@@ -56,8 +51,7 @@ class RetainedTimes {
   const StreamSubject* find_stored(std::string_view subject) const;
 
   StateLog& log_;
-  const std::uint64_t first_sequence_ = log_.host.stream().messages().end();  // of this term
-  RecentNotes<Note, 8192> notes_{log_.context.step};                          // by subject
+  RecentNotes<Note, 8192> notes_{log_.context.step};  // by subject
 };
 
 }  // namespace rubus::mqtt_state

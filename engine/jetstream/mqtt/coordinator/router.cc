@@ -18,19 +18,6 @@ std::pair<std::string_view, SessionNumber> copy_key(const FilterTable::Entry* ma
   return {{}, match->session.number};
 }
 
-RetainedTimes::Kind kind_of(const StateMessage& message, const Router::Source& source) {
-  if (source.session == nullptr) {
-    return RetainedTimes::Kind::plain;
-  }
-  if (source.kind == Router::Kind::will) {
-    return RetainedTimes::Kind::will;
-  }
-  StateMessage will;
-  const bool is_status = !source.session->will.empty() && decode(source.session->will, will) &&
-                         will.subject == message.subject;
-  return is_status ? RetainedTimes::Kind::status : RetainedTimes::Kind::plain;
-}
-
 }  // namespace
 
 Verdict Router::route(const StateMessage& message, const Source& source) {
@@ -40,7 +27,7 @@ Verdict Router::route(const StateMessage& message, const Source& source) {
       StateMessage deletion = message;
       deletion.payload = {};
       log_.store_retained(deletion);
-      times_.note(message.subject, source.time, RetainedTimes::Kind::plain);
+      times_.note(message.subject, source.time, false);
     }
     return Verdict::done;
   }
@@ -60,7 +47,8 @@ Verdict Router::route(const StateMessage& message, const Source& source) {
   }
   if (message.retain) {
     log_.store_retained(message);
-    times_.note(message.subject, source.time, kind_of(message, source));
+    times_.note(message.subject, source.time,
+                source.kind == Kind::will && source.session != nullptr);
   }
   verdict = std::all_of(targets_.begin(), targets_.end(),
                         [](const Target& each) { return each.is_behind_queue; })

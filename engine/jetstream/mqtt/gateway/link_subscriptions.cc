@@ -59,8 +59,6 @@ void LinkSubscriptions::subscribe(const StateSubscription& subscription, bool se
   if (sends_retained && !is_persistent_ && !is_listening_ && !is_local) {
     release_at_ = context_.step.now + retained_gap_max;
     client_->defer_live_messages(true);
-    changes_until_first_ = unanswered_ + 1;
-    serial_before_first_ = context_.serials;
   }
   const bool is_queued = is_persistent_ && subscription.qos > 0;
   has_queue_ = has_queue_ || is_queued;
@@ -88,14 +86,12 @@ bool LinkSubscriptions::refresh_retained() {
 
 void LinkSubscriptions::on_outcome(StateResult result) {
   --unanswered_;
-  changes_until_first_ -= std::min(changes_until_first_, 1U);
   client_->on_subscription_changed(result);
 }
 
 void LinkSubscriptions::on_mode_changed() {
   has_left_one_ = false;
   if (context_.is_degraded) {
-    changes_until_first_ = 0;
     release_live_messages();
   }
 }
@@ -154,10 +150,6 @@ bool LinkSubscriptions::is_delivered_by_state(const PublishCommand& publish) con
 bool LinkSubscriptions::takes_live_copy(const PublishCommand& publish, ConnectionNumber number,
                                         bool is_local) {
   if (context_.live.is_delivering()) {
-    if (changes_until_first_ > 0 && context_.live.own_serial() <= serial_before_first_) {
-      return false;
-    }
-    changes_until_first_ = 0;
     return !context_.live.is_queued_for(number);
   }
   const StoredFor mark = read_stored_mark(context_.step, context_.account, publish);

@@ -65,10 +65,6 @@ class LinkSubscriptions {
   bool has_left_one_ = false;          // answer_early() has, so later changes wait too
   std::uint32_t unanswered_ = 0;       // changes that wait for the coordinator
   std::uint32_t awaited_fetches_ = 0;  // by the live messages; 0 until the first one reports
-  // The coordinator may send only some of the messages that precede a clean session's first
-  // SUBSCRIBE. One of them could then pass for a topic's latest, so the session takes none.
-  std::uint32_t changes_until_first_ = 0;  // unanswered, with that one; 0: no message precedes it
-  std::uint64_t serial_before_first_ = 0;  // of this gateway's last publish
   Instant release_at_ = Instant::never();
   RetainedFetches fetches_{context_.step};
 };

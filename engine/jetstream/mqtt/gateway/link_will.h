@@ -72,8 +72,7 @@ class LinkWill {
   bool is_postponed_ = false;
   std::uint64_t seen_sequence_ = 0;  // the client's own status lies below it
   GatewayTime time_ = 0;
-  // Of the CONNECT, or the client's own last status.
-  Instant status_at_ = context_.jetstream.unread_since();
+  Instant status_at_ = context_.step.now;  // of the CONNECT, or the client's own last status
   Instant due_at_;
   std::optional<Disconnect> disconnect_;  // not submitted yet
 };

@@ -69,7 +69,6 @@ void LiveReceiver::on_live(const Live& event, mqtt::SessionClient* publisher,
   }
   message.origin = {live.origin, live.is_reply_restricted};
   is_delivering_ = true;
-  own_serial_ = live.publisher.gateway == self_ ? live.serial : 0;
   LiveCopy(jetstream_.step, account_, message, {live.is_routed, false, true, false})
       .fan_out(jetstream_.delivery, subscribers_, publisher);
   is_delivering_ = false;

@@ -25,8 +25,6 @@ class LiveReceiver {
   // in its queue.
   bool is_delivering() const { return is_delivering_; }
   bool is_queued_for(ConnectionNumber connection) const { return queued_for_.contains(connection); }
-  // Of that message; 0 unless a client of this gateway has published it.
-  std::uint64_t own_serial() const { return own_serial_; }
 
   // A subscriber got a retained message that the coordinator has not ordered, or not stored.
   void note_unordered(std::string_view subject);
@@ -50,7 +48,6 @@ class LiveReceiver {
   std::uint64_t answered_serial_ = 0;
   SortedMap<GatewayId, std::uint64_t> serials_;  // the highest of each publishing gateway
   bool is_delivering_ = false;
-  std::uint64_t own_serial_ = 0;
   SortedSet<ConnectionNumber> queued_for_;
   MatchResult subscribers_;             // kept for its buffer
   SortedSet<std::uint64_t> unordered_;  // hashes of subjects
