@@ -31,7 +31,7 @@ class Handshake {
   SessionRequest session_request() const;
 
   MaybeError overload;         // found at accept, and reported once the client's version is known
-  bool follows_pause = false;  // at accept
+  bool follows_pause = false;  // at accept, without a TLS or WebSocket handshake
 
  private:
   MaybeError settle_client_id();

@@ -36,7 +36,7 @@ Session::Session(SessionContext& context, const ConnectionOpened& opened, Client
 void Session::open() {
   log(LogLevel::debug, "Client connection created");
   ++statistics().awaiting_connect;
-  handshake_->follows_pause = context_.mqtt_links->follows_pause();
+  handshake_->follows_pause = is_plain_tcp() && context_.mqtt_links->follows_pause();
   apply_limits();
   memory_.set(connection_bytes + (transport_ == nullptr ? 0 : transport_->memory_bytes));
   if (!has_memory_for(0, "connection") || exceeds_max_connections()) {

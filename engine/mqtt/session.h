@@ -183,6 +183,9 @@ class Session final : public ClientConnection, private SessionClient {
   void apply_permissions();
   void apply_limits();
   const TlsFacts* tls() const { return transport_ == nullptr ? nullptr : transport_->tls.get(); }
+  bool is_plain_tcp() const {
+    return transport_ == nullptr || (!transport_->is_websocket && transport_->tls == nullptr);
+  }
   void on_keep_alive_timer();
   void close_link(SessionEnd how, std::optional<std::uint32_t> expiry, Duration silence);
   void end(CloseReason reason, const MaybeError& told, bool after_flush);

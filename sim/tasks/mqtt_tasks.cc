@@ -443,6 +443,26 @@ void report_into_an_outage(TaskWorld& world) {
   home.disconnect();
 }
 
+// A server applies its sensor's value only as the next leader, and holds a later one by then.
+void inherit_a_value(TaskWorld& world) {
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  sensor.report("home/a", 1, 1);
+  sensor.leave();
+  world.wait(seconds(3));
+  const std::uint32_t leader = world.leader_of("$MQTT_state");
+  sensor.server = &world.nodes()[(leader + 1) % 3];
+  sensor.report("home/a", 2, 1);
+  sensor.report("home/a", 3, 0);
+  world.wait(microseconds(draw(world, 2 * world.knobs().disk_us)));
+  world.inject({FaultKind::crash, {leader}, {}, 20'000'000, 0});
+  world.inject({FaultKind::crash, {(leader + 2) % 3}, {}, 6'000'000, 0});
+  keep_connected(world, {&sensor}, seconds(5));
+  sensor.report("home/a", 4, 0);
+  keep_connected(world, {&sensor}, seconds(25));
+  require_values(world, {{"home/a", 4}});
+  sensor.disconnect();
+}
+
 void use_mqtt(Scenario& scenario) { scenario.knobs.mqtt = 1; }
 
 void limit_the_queue(Scenario& scenario) {
@@ -516,6 +536,7 @@ void add_cluster_tasks(std::vector<Task>& tasks) {
            Task{.name = "features/mqtt_paused", .play = leave_a_paused_server},
            Task{.name = "features/mqtt_given_up", .play = give_up_a_connect},
            Task{.name = "features/mqtt_outage_readings", .play = report_into_an_outage},
+           Task{.name = "features/mqtt_inherited", .play = inherit_a_value},
            Task{.name = "features/mqtt_unstored", .play = lose_an_unstored_value},
            Task{.name = "features/mqtt_lost_routes", .play = lose_the_routes},
        }) {

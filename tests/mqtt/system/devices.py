@@ -75,8 +75,9 @@ def late_will_yields_to_a_successor_but_not_to_a_heartbeat(t):
         t.connect(keep_alive=1, will=p.Will(f"{name}/status", f"{name} gone", retain=True))
     let_pass(0.2)
     t.connect(will=p.Will("plug/status", retain=True)).publish("plug/status", "back", retain=True)
-    t.connect().publish("host/status", "beat", retain=True)
-    watcher.receives("back", "beat", "host gone")
+    for name in ("plug", "host"):
+        t.connect().publish(f"{name}/status", "beat", retain=True)
+    watcher.receives("back", "beat", "beat", "host gone")
 
 
 @case5()

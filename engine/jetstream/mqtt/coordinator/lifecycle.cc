@@ -161,9 +161,9 @@ void Lifecycle::date_will(Session& session, const std::optional<PublishTime>& ti
     return;
   }
   // A successor has a will too. A heartbeat from a second connection of the dead client has none.
-  const bool ends_with_heartbeat =
-      time.has_value() && router_.times().ends_with_plain_message(will.subject);
-  if (!ends_with_heartbeat && is_overtaken(will, time, sequence)) {
+  const bool may_have_successor =
+      !time.has_value() || router_.times().may_have_status_after(will.subject, *time);
+  if (may_have_successor && is_overtaken(will, time, sequence)) {
     log_.change(session, WillCleared());
   } else if (log_.is_dated()) {
     log_.change(session, WillDated{log_.host.stream().messages().end()});

@@ -31,11 +31,15 @@ class RecentNotes {
     const std::uint64_t key = key_of(name);
     if (newer_.size() == GenerationSize) {
       older_ = std::exchange(newer_, {});
+      complete_since_ = std::exchange(newer_since_, step_.now);
     }
     older_.erase(key);
     newer_[key] = note;
     charge_memory();
   }
+
+  // No note that was set after this time has been forgotten.
+  Instant complete_since() const { return complete_since_; }
 
   void erase(std::string_view name) {
     const std::uint64_t key = key_of(name);
@@ -53,6 +57,8 @@ class RecentNotes {
   StepContext& step_;
   SortedMap<std::uint64_t, Note> newer_;
   SortedMap<std::uint64_t, Note> older_;
+  Instant newer_since_ = step_.now;
+  Instant complete_since_ = step_.now;
   MemoryCharge memory_;
 };
 

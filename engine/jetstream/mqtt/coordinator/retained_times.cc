@@ -46,6 +46,11 @@ bool RetainedTimes::is_outdated(std::string_view subject, const PublishTime& tim
   return stored_at.has_value() && time.at < *stored_at;
 }
 
+bool RetainedTimes::may_have_status_after(std::string_view subject, const PublishTime& time) const {
+  const PublishTime* const status = statuses_.find(subject);
+  return time.at <= statuses_.complete_since() || (status != nullptr && time.is_before(*status));
+}
+
 bool RetainedTimes::is_stored_from(std::string_view subject, std::uint64_t sequence) const {
   const StreamSubject* const stored = find_stored(subject);
   return stored != nullptr && stored->last >= sequence;

@@ -2,7 +2,7 @@
 // outage or as a will. The later publish wins, and no wall clock is consulted (ADR 111).
 //
 // StoreTimes knows when a message was stored. This remembers, for one term, the publish times that
-// differ from that, and those of wills and deletions.
+// differ from that, and those of wills, statuses and deletions.
 #pragma once
 
 #include "engine/jetstream/mqtt/coordinator/recent_notes.h"
@@ -27,6 +27,11 @@ class RetainedTimes {
 
   // After the topic's retained message was replaced or deleted.
   void note(std::string_view subject, const PublishTime& time, bool is_will);
+  // A status is a retained message on the topic of its publisher's will, or of an unknown one.
+  void note_status(std::string_view subject, const PublishTime& time) {
+    statuses_.set(subject, time);
+  }
+  bool may_have_status_after(std::string_view subject, const PublishTime& time) const;
   // A message that could not be stored will come again as a backfill. It is to win then against
   // what it would have replaced now, unless that was certainly published later.
   void note_refused(std::string_view subject, const PublishTime& time);
@@ -52,6 +57,7 @@ class RetainedTimes {
 
   StateLog& log_;
   RecentNotes<Note, 8192> notes_{log_.context.step};  // by subject
+  RecentNotes<PublishTime, 1024> statuses_{log_.context.step};
 };
 
 }  // namespace rubus::mqtt_state

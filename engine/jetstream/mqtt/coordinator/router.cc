@@ -18,6 +18,13 @@ std::pair<std::string_view, SessionNumber> copy_key(const FilterTable::Entry* ma
   return {{}, match->session.number};
 }
 
+bool is_status(const StateMessage& message, const Router::Source& source) {
+  StateMessage will;
+  return source.session == nullptr ||
+         (source.kind == Router::Kind::publish && !source.session->will.empty() &&
+          decode(source.session->will, will) && will.subject == message.subject);
+}
+
 }  // namespace
 
 Verdict Router::route(const StateMessage& message, const Source& source) {
@@ -49,6 +56,9 @@ Verdict Router::route(const StateMessage& message, const Source& source) {
     log_.store_retained(message);
     times_.note(message.subject, source.time,
                 source.kind == Kind::will && source.session != nullptr);
+    if (is_status(message, source)) {
+      times_.note_status(message.subject, source.time);
+    }
   }
   verdict = std::all_of(targets_.begin(), targets_.end(),
                         [](const Target& each) { return each.is_behind_queue; })

@@ -47,6 +47,14 @@ void StoreTimes::observe(const StreamHost& host, Instant now, const PeerClocks& 
       offset = std::max(offset, reported);
     }
   }
+  // A new leader applies its predecessor's last entries late. Their clock is the one before, if
+  // any.
+  const bool is_inherited =
+      host.log().is_leader() && (!host.leads() || end_ <= host.inherited_sequence() + 1);
+  if (is_inherited && host.stream().last_run_start() < first &&
+      (runs_.empty() || offset < runs_.back().offset)) {
+    return;
+  }
   if (continues_run(offset)) {
     runs_.back().offset = std::max(runs_.back().offset, offset);
     return;

@@ -101,14 +101,20 @@ void Gateway::on_event(Event& event) {
     }
   } else if (std::holds_alternative<BatchEnded>(event.notice)) {
     context_.uplink.end_batch();
+    is_asking_for_all_ = false;
   } else if (std::holds_alternative<Welcome>(event.notice)) {
     told_wants_all_.reset();
+    is_asking_for_all_ = false;
     for (const auto& [number, each] : links_) {
       each->on_new_channel();
     }
   } else if (const auto* const live = std::get_if<Live>(&event.notice)) {
     const ConnectionKey& publisher = live->live.publisher;
     const Link* const own = publisher.gateway == context_.id ? find(publisher.connection) : nullptr;
+    // The copies of a batch precede its outcomes, and wills and backfills name no publisher.
+    const bool is_of_other_batch = publisher.gateway != 0 && publisher.gateway != context_.id;
+    context_.may_miss_next_live =
+        told_wants_all_ == false || (is_asking_for_all_ && is_of_other_batch);
     context_.live.on_live(*live, own == nullptr ? nullptr : own->client(), context_.unstored);
     context_.uplink.acknowledge();
   } else if (const auto* const unstored = std::get_if<Unstored>(&event.notice)) {
@@ -374,6 +380,7 @@ void Gateway::begin_batch() {
   if (const bool wants_all = context_.listeners > 0 || context_.unregistered > 0;
       context_.is_ordered && std::exchange(told_wants_all_, wants_all) != wants_all) {
     submit({0, Listen{wants_all}}, true);
+    is_asking_for_all_ = wants_all;
     batch.insert(0, context_.commands.front().bytes);
   }
   if (std::exchange(context_.lazy_commands, 0) > 0) {

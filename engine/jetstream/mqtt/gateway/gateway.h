@@ -53,6 +53,7 @@ class Gateway {
   bool may_be_unregistered_ = false;
   bool has_only_unregistered_ = false;  // and they were told
   std::optional<bool> told_wants_all_;  // the last Listen on this channel
+  bool is_asking_for_all_ = false;      // in the outstanding batch
   Instant notice_at_;
   Instant lazy_batch_at_;  // lazy commands alone wait until then
 };

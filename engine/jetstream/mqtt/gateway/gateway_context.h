@@ -53,7 +53,9 @@ struct GatewayContext {
   bool is_ordered = false;  // the feature level allows ADR 86
   bool has_peers = true;    // until the metadata says otherwise
   std::uint64_t serials = 0;
-  std::size_t listeners = 0;  // links that need every Live event
+  Instant connects_begin_at = {};   // after a pause; the same for later ones, to keep their order
+  std::size_t listeners = 0;        // links that need every Live event
+  bool may_miss_next_live = false;  // the present one was sent before the gateway asked for all
 
   // See ADR 87.
   bool is_degraded = false;

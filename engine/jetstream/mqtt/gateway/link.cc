@@ -23,6 +23,13 @@ constexpr Duration takeover_grace = seconds(1);
 constexpr std::uint64_t link_bytes = 768;
 constexpr std::string_view replaced_reason = "another connection uses the same client identifier";
 
+Instant schedule_connect(GatewayContext& context, const mqtt::SessionRequest& request) {
+  if (request.follows_pause) {
+    context.connects_begin_at = context.step.now + connect_delay_after_pause;
+  }
+  return context.connects_begin_at;
+}
+
 }  // namespace
 
 Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::SessionRequest& request,
@@ -31,14 +38,14 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
       number_(number),
       client_(&client),
       will_(context, commands_, number, request),
-      connecting_(std::make_unique<Connecting>(Connecting{
-          {std::string(request.client_id), request.clean_start, request.expiry, will_.encoded(),
-           request.will_delay, 0, 0},
-          context.step.now + (request.follows_pause ? connect_delay_after_pause : Duration()),
-          context.step.now + connect_timeout,
-          std::nullopt,
-          false,
-          std::nullopt})),
+      connecting_(std::make_unique<Connecting>(
+          Connecting{{std::string(request.client_id), request.clean_start, request.expiry,
+                      will_.encoded(), request.will_delay, 0, 0},
+                     schedule_connect(context, request),
+                     context.step.now + connect_timeout,
+                     std::nullopt,
+                     false,
+                     std::nullopt})),
       window_(static_cast<std::uint16_t>(
           std::clamp<std::int64_t>(context.step.options->mqtt.max_ack_pending, 1,
                                    std::max<std::int64_t>(request.receive_maximum, 1)))),

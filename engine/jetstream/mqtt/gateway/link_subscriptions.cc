@@ -150,7 +150,9 @@ bool LinkSubscriptions::is_delivered_by_state(const PublishCommand& publish) con
 bool LinkSubscriptions::takes_live_copy(const PublishCommand& publish, ConnectionNumber number,
                                         bool is_local) {
   if (context_.live.is_delivering()) {
-    return !context_.live.is_queued_for(number);
+    // Such a message would pass for its topic's latest. The retained messages cover it instead.
+    const bool precedes_listing = defers_live_messages() && context_.may_miss_next_live;
+    return !precedes_listing && !context_.live.is_queued_for(number);
   }
   const StoredFor mark = read_stored_mark(context_.step, context_.account, publish);
   // The coordinator's copy may still come, and only QoS 0 is exempt from exactly-once delivery.
