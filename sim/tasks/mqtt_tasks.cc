@@ -132,16 +132,39 @@ void interrupt_retained_messages(TaskWorld& world) {
           "a retained message arrives twice");
 }
 
-// A tool lists more retained messages than the feed sends at once, while a sensor reports.
-void list_retained_messages(TaskWorld& world) {
-  constexpr std::uint64_t total = 300;
-  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+void retain_long_topics(MqttDevice& sensor, std::uint64_t total) {
   for (std::uint64_t number = 1; number <= total; ++number) {
     sensor.send({"home/" + std::string(2000, 'a') + number_text(number), number, 1, true});
     if (number % 20 == 0) {
       sensor.await_replies();
     }
   }
+}
+
+// The leader changes while a tool lists the retained messages, and a sensor reports.
+void elect_during_a_listing(TaskWorld& world) {
+  constexpr std::uint64_t total = 300;
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  MqttDevice tool(world, {.id = "tool", .is_persistent = false, .filter = "home/#"});
+  retain_long_topics(sensor, total);
+  tool.subscribe();
+  world.send({"$JS.API.STREAM.LEADER.STEPDOWN.$MQTT_state", "stepped_down", {}, {}});
+  for (std::uint64_t number = total + 1; number <= 2 * total; ++number) {
+    sensor.send({"home/sensor", number, 1, false});
+    world.wait(milliseconds(1));
+  }
+  tool.listen_for(2 * total);
+  require(std::ranges::count_if(tool.delivered, [](auto each) { return each > total; }) == total,
+          "a subscriber misses messages during its listing");
+  tool.disconnect();
+  sensor.disconnect();
+}
+
+// A tool lists more retained messages than the feed sends at once, while a sensor reports.
+void list_retained_messages(TaskWorld& world) {
+  constexpr std::uint64_t total = 300;
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  retain_long_topics(sensor, total);
   const auto qos = static_cast<std::uint32_t>(draw(world, 3));
   MqttDevice tool(world,
                   {.id = "tool", .is_persistent = false, .filter = "home/#", .filter_qos = qos});
@@ -530,66 +553,36 @@ void boot_with_stale_clocks(TaskWorld& world) {
   require(number_in(world.api("STREAM.INFO.A"), "messages") == 0, "messages do not expire");
 }
 
-void add_cluster_tasks(std::vector<Task>& tasks) {
-  for (Task task : {
-           Task{.name = "features/mqtt_abandoned", .play = abandon_a_connection},
-           Task{.name = "features/mqtt_paused", .play = leave_a_paused_server},
-           Task{.name = "features/mqtt_given_up", .play = give_up_a_connect},
-           Task{.name = "features/mqtt_outage_readings", .play = report_into_an_outage},
-           Task{.name = "features/mqtt_inherited", .play = inherit_a_value},
-           Task{.name = "features/mqtt_unstored", .play = lose_an_unstored_value},
-           Task{.name = "features/mqtt_lost_routes", .play = lose_the_routes},
-       }) {
-    task.nodes = {3};
-    task.has_random_faults = false;
-    task.configure = use_mqtt;
-    tasks.push_back(std::move(task));
-  }
-}
-
 }  // namespace
 
 std::vector<Task> mqtt_tasks() {
   std::vector<Task> tasks = {
-      {.name = "features/mqtt_queue_old", .play = overflow_a_queue, .configure = limit_the_queue},
-      {.name = "features/mqtt_queue_new",
-       .play = overflow_a_queue,
-       .configure = limit_and_discard_new},
-      {.name = "features/mqtt_resubscribe",
-       .play = change_subscriptions,
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/mqtt_at_most_once",
-       .play = crash_after_qos_0,
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/mqtt_retained_rest",
-       .play = interrupt_retained_messages,
-       .has_random_faults = false,
-       .configure = limit_the_queue},
-      {.name = "features/mqtt_retained_listing",
-       .play = list_retained_messages,
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/mqtt_retained_updates",
-       .play = subscribe_during_updates,
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/mqtt_power_cut",
-       .play = cut_the_power,
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/stale_boot",
-       .play = boot_with_stale_clocks,
-       .nodes = {3, 3, 3, 1},
-       .has_random_faults = false,
-       .configure = use_mqtt},
-      {.name = "features/mqtt_stop",
-       .play = leave_before_a_stop,
-       .has_random_faults = false,
-       .configure = use_mqtt},
+      {.name = "features/mqtt_resubscribe", .play = change_subscriptions},
+      {.name = "features/mqtt_at_most_once", .play = crash_after_qos_0},
+      {.name = "features/mqtt_retained_rest", .play = interrupt_retained_messages},
+      {.name = "features/mqtt_retained_listing", .play = list_retained_messages},
+      {.name = "features/mqtt_retained_updates", .play = subscribe_during_updates},
+      {.name = "features/mqtt_power_cut", .play = cut_the_power},
+      {.name = "features/stale_boot", .play = boot_with_stale_clocks, .nodes = {3, 3, 3, 1}},
+      {.name = "features/mqtt_stop", .play = leave_before_a_stop},
+      {.name = "features/mqtt_abandoned", .play = abandon_a_connection, .nodes = {3}},
+      {.name = "features/mqtt_paused", .play = leave_a_paused_server, .nodes = {3}},
+      {.name = "features/mqtt_given_up", .play = give_up_a_connect, .nodes = {3}},
+      {.name = "features/mqtt_outage_readings", .play = report_into_an_outage, .nodes = {3}},
+      {.name = "features/mqtt_inherited", .play = inherit_a_value, .nodes = {3}},
+      {.name = "features/mqtt_unstored", .play = lose_an_unstored_value, .nodes = {3}},
+      {.name = "features/mqtt_lost_routes", .play = lose_the_routes, .nodes = {3}},
+      {.name = "features/mqtt_listing_election", .play = elect_during_a_listing, .nodes = {3}},
   };
-  add_cluster_tasks(tasks);
+  for (Task& task : tasks) {
+    task.has_random_faults = false;
+    task.configure = task.play == interrupt_retained_messages ? limit_the_queue : use_mqtt;
+  }
+  tasks.push_back(
+      {.name = "features/mqtt_queue_old", .play = overflow_a_queue, .configure = limit_the_queue});
+  tasks.push_back({.name = "features/mqtt_queue_new",
+                   .play = overflow_a_queue,
+                   .configure = limit_and_discard_new});
   return tasks;
 }
 

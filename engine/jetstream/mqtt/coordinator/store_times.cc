@@ -47,8 +47,7 @@ void StoreTimes::observe(const StreamHost& host, Instant now, const PeerClocks& 
       offset = std::max(offset, reported);
     }
   }
-  // A new leader applies its predecessor's last entries late. Their clock is the one before, if
-  // any.
+  // A new leader applies its predecessor's last entries late, so they continue the last run.
   const bool is_inherited =
       host.log().is_leader() && (!host.leads() || end_ <= host.inherited_sequence() + 1);
   if (is_inherited && host.stream().last_run_start() < first &&

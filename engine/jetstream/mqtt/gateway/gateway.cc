@@ -376,11 +376,12 @@ void Gateway::begin_batch() {
   if (batch.empty()) {
     return;
   }
+  const bool has_asked_for_less = told_wants_all_ == false;  // a new channel begins with all
   // A connection that awaits its adoption gets a SUBACK without the coordinator.
   if (const bool wants_all = context_.listeners > 0 || context_.unregistered > 0;
       context_.is_ordered && std::exchange(told_wants_all_, wants_all) != wants_all) {
     submit({0, Listen{wants_all}}, true);
-    is_asking_for_all_ = wants_all;
+    is_asking_for_all_ = wants_all && has_asked_for_less;
     batch.insert(0, context_.commands.front().bytes);
   }
   if (std::exchange(context_.lazy_commands, 0) > 0) {
