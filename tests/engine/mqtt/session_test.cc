@@ -292,8 +292,7 @@ TEST(MqttSession, a_filter_gets_one_copy_or_none_after_any_changes_of_permission
       EXPECT_EQ(broker.take(client), is_denied ? "" : publish("t/1", "x") + publish("t/2/3", "y"));
     }
     broker.hang_up(client);
-    broker.send(exporter, "PUB t.1 reply 1\r\nx\r\n");
-    EXPECT_TRUE(has(broker.take(exporter), "NATS/1.0 503"));
+    EXPECT_TRUE(has(broker.send(exporter, "PUB t.1 reply 1\r\nx\r\n"), "NATS/1.0 503"));
   }
 }
 

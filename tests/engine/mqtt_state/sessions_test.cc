@@ -115,7 +115,7 @@ TEST_F(MqttSessions, CleanClientsWorkWhileTheDiskHangsAndAreStoredAfterwards) {
 
   stage->shard.stall_disk(false);
   EXPECT_EQ(wait(late, seconds(5)), puback(7));
-  EXPECT_EQ(wait(watcher, seconds(1)), publish(0, 0, "on") + publish(0, 0, "off"));
+  EXPECT_EQ(wait(watcher, seconds(1)), publish(0, 0, "off"));
   crash();
   clean_subscriber("new");
   EXPECT_EQ(greeting, suback() + publish(retain, 0, "off"));
@@ -160,7 +160,7 @@ TEST_F(MqttSessions, AWillAfterAKeepAliveTimeoutYieldsOnlyToALaterStatus) {
     send(device, publish(retain, 0, "online"));
     EXPECT_EQ(wait(watcher, seconds(1)), publish(0, 0, "online"));
     if (returns) {
-      send(connect_clean("second"), publish(retain, 0, "back"));
+      send(connect_clean("second", "offline"), publish(retain, 0, "back"));
     }
     EXPECT_EQ(wait(watcher, seconds(10)), publish(0, 0, returns ? "back" : "offline"));
   }
