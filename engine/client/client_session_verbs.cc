@@ -391,7 +391,12 @@ void ClientSession::on_subscribe(SubscribeCommand command) {
   }
   wire_.keepalive.on_input(context_.step.now);
   const Limits& limits = context_.step.options->limits;
-  const std::string own_queue = connect_.is_observer ? observer_queue(command.sid) : "";
+  std::string own_queue;
+  if (connect_.is_observer) {
+    // A queue name lets one subscription take over the messages that are on their way to another.
+    own_queue = command.queue.empty() ? observer_queue(command.sid)
+                                      : observer_queue(" " + std::string(command.queue));
+  }
   command.queue = connect_.is_observer ? own_queue : command.queue;
   if (account_ == nullptr || !may_subscribe(command)) {
     return;

@@ -183,6 +183,18 @@ class Workers(SharedCluster):
             seen = sorted(observer.message().subject for _ in range(5))
             self.assertEqual(seen, ["again.hall", "nobody.home", "seen.hall", "the.end", "the.end"])
 
+    def test_an_observer_renews_a_named_subscription_without_a_gap(self):
+        sender = self.connect(self.nodes[0])
+        renewing, steady = (self.connect(self.nodes[1], rubus_observer=True)
+                            .sub("reading", "0", "view").sync() for _ in range(2))
+        wait_interest(self.connect(self.nodes[1]), sender)
+        payloads = [str(number).encode() for number in range(300)]
+        for number, payload in enumerate(payloads):
+            sender.pub("reading", payload)
+            renewing.sub("reading", str(number + 1), "view").unsub(str(number))
+        for observer in (renewing, steady):
+            self.assertEqual([observer.message().payload for _ in payloads], payloads)
+
     def test_streams_that_republish_to_each_other_come_to_an_end(self):
         for name, other in (("PING", "pong"), ("PONG", "ping")):
             self.create(self.owner, name,

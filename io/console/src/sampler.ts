@@ -12,9 +12,13 @@ export const settleMs = 1000;
 // A live message has the time of its arrival, which may be this much later than its stored time.
 export const arrivalLagMs = 10_000;
 
+let samplersMade = 0;
+
 export class Sampler {
   error = "";
   hasSkipped = false;
+  // Shared by its subscriptions, or a renewal would lose what other servers have already sent.
+  private readonly queue = `sampler${++samplersMade}`;
   private subscription?: Subscription;
   private allowance = 32;  // until it knows the size of the messages
   private isSizeKnown = false;
@@ -78,7 +82,7 @@ export class Sampler {
     const previous = this.subscription;
     let [left, bytesLeft] = [this.allowance, 2 * bytesPerInterval];
     const own: Subscription = this.subscription = observer().subscribe(this.subject, {
-      max: this.allowance,
+      max: this.allowance, queue: this.queue,
       callback: (error, message) => {
         if (error) {
           this.error = error.message;
