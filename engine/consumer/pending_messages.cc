@@ -125,7 +125,10 @@ void PendingMessages::clear(Disposal* disposal) {
 Instant PendingMessages::last_deadline() const {
   Instant last;
   entries_.visit_from(0, [&](std::uint64_t /*sequence*/, const Entry& entry) {
-    last = std::max(last, entry.started + timeout(entry));
+    // A worker that returns a message at once keeps the consumer for as long as one that crashed.
+    const bool is_returned = entry.is_nak && entry.delay <= Duration();
+    last = std::max(last, entry.started + (is_returned ? ack_timeout(config_, entry.deliveries)
+                                                       : timeout(entry)));
     return true;
   });
   return last;

@@ -227,7 +227,8 @@ class Consumer:
                 entry.is_queued = not self.give_up_if_last(sequence)
         for pull in [each for each in self.pulls if each.expires <= now]:
             self.end(pull, "408 Request Timeout")
-        idle_from = max([self.active_at, *map(self.deadline, self.pending.values())])
+        idle_from = max([self.active_at, *(entry.since + (entry.delay or self.config["ack_wait"])
+                                           for entry in self.pending.values())])
         return idle_from + self.config.get("inactive_threshold", math.inf) <= now
 
     def end(self, pull, status, with_remainder=True):

@@ -298,6 +298,16 @@ TEST_F(Deliveries, inactivity_starts_at_the_last_ack_or_deadline) {
   EXPECT_TRUE(has(info(), "10014"));
 }
 
+TEST_F(Deliveries, a_nak_does_not_let_a_consumer_expire_before_its_ack_wait) {
+  set_up(1, R"("inactive_threshold":4000000000)");
+  pull();
+  ack(1, "-NAK");
+  stage.wait(milliseconds(33'900));
+  EXPECT_FALSE(has(info(), "error"));
+  stage.wait(milliseconds(200));
+  EXPECT_TRUE(has(info(), "10014"));
+}
+
 TEST_F(Deliveries, inactivity_of_a_push_consumer_starts_when_its_subscriber_leaves) {
   stage->send("SUB pushed 2\r\n");
   set_up(0, R"("inactive_threshold":4000000000,"deliver_subject":"pushed")");
