@@ -144,8 +144,9 @@ add_library(rubus_sim_tasks STATIC
   tasks/leader_tasks.cc
   tasks/memory_steps.cc
   tasks/memory_tasks.cc
-  tasks/mqtt_stream_tasks.cc
-  tasks/mqtt_tasks.cc
+  tasks/mqtt/mqtt_listing_tasks.cc
+  tasks/mqtt/mqtt_stream_tasks.cc
+  tasks/mqtt/mqtt_tasks.cc
   tasks/networks/address_tasks.cc
   tasks/networks/network_plan.cc
   tasks/networks/network_tasks.cc

@@ -12,6 +12,11 @@ Handshake::Handshake(const Nonce& entropy, ClientNumber number)
     : assigned_id_("auto-" + encode_digits(entropy, "0123456789abcdef", 4) + "-" +
                    number_text(number.value)) {}
 
+ConnectionType Handshake::connection_type(const ConnectionOpened& opened) {
+  const bool is_websocket = opened.transport != nullptr && opened.transport->is_websocket;
+  return is_websocket ? ConnectionType::mqtt_websocket : ConnectionType::mqtt;
+}
+
 // A device on a weak radio link needs several retransmissions. Only a bounded number of
 // connections get that much time, so that silent sockets cannot use up max_connections.
 Duration Handshake::time_limit(const Authorization& rules, const ListenerOptions& listener,

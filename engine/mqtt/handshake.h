@@ -16,8 +16,12 @@ class Handshake {
   // Five strings of the largest size, and properties.
   static constexpr std::size_t connect_bytes_max = 6 * 65'536UL;
   static constexpr std::size_t client_id_bytes_max = 1024;
+  // Until then the end of input goes unread, so a probe that half-closes gets its CONNACK.
+  static constexpr Duration prompt_within = milliseconds(500);
 
   Handshake(const Nonce& entropy, ClientNumber number);
+
+  static ConnectionType connection_type(const ConnectionOpened& opened);
 
   // How long the client has to send CONNECT.
   Duration time_limit(const Authorization& rules, const ListenerOptions& listener,
@@ -29,9 +33,11 @@ class Handshake {
   Credentials credentials(const Authorization& authorization) const;
   // Without the will's message.
   SessionRequest session_request() const;
+  bool may_be_abandoned() const { return follows_pause || is_slow; }
 
   MaybeError overload;         // found at accept, and reported once the client's version is known
   bool follows_pause = false;  // at accept, without a TLS or WebSocket handshake
+  bool is_slow = false;        // CONNECT has waited for longer than prompt_within
 
  private:
   MaybeError settle_client_id();

@@ -17,11 +17,6 @@ namespace {
 constexpr std::size_t username_bytes_shown = 256;
 constexpr std::size_t control_packet_bytes_min = 65'536;  // whatever max_payload is
 
-ConnectionType connection_type(const ConnectionOpened& opened) {
-  const bool is_websocket = opened.transport != nullptr && opened.transport->is_websocket;
-  return is_websocket ? ConnectionType::mqtt_websocket : ConnectionType::mqtt;
-}
-
 }  // namespace
 
 Session::Session(SessionContext& context, const ConnectionOpened& opened, ClientNumber assigned)
@@ -29,7 +24,7 @@ Session::Session(SessionContext& context, const ConnectionOpened& opened, Client
       transport_(opened.transport),
       handshake_(std::make_unique<Handshake>(opened.nonce, assigned)),
       login_(
-          *context.logins, opened.connection, connection_type(opened),
+          *context.logins, opened.connection, Handshake::connection_type(opened),
           [this](const LoginEvent& event) { on_login(event); },
           opened.transport == nullptr ? 0 : opened.transport->mqtt_listener) {}
 
@@ -220,7 +215,7 @@ MaybeError Session::on_connect(const Packet& packet) {
   if (phase_ != Phase::awaiting_connect) {
     return Error{Reason::protocol_error, "the client sent a second CONNECT"};
   }
-  wire_.disarm(TimerKind::authentication);
+  wire_.arm(TimerKind::authentication, Handshake::prompt_within);
   phase_ = Phase::authenticating;
   --statistics().awaiting_connect;
   const MaybeError error = handshake_->read(packet, context_.step);
@@ -298,6 +293,7 @@ void Session::open_link() {
 
 void Session::on_session_opened(bool is_present, bool persists,
                                 const std::vector<StateSubscription>& stored) {
+  wire_.disarm(TimerKind::authentication);
   Connack connack = handshake_->connack();
   connack.is_session_present = is_present;
   connack.maximum_packet_size = publisher_.packet_size_limit();
@@ -486,8 +482,11 @@ void Session::on_timer(const Timer& timer) {
     on_keep_alive_timer();
   } else if (timer.kind == TimerKind::write_deadline) {
     on_write_timer();
-  } else if (timer.kind == statistics_timer && phase_ != Phase::awaiting_connect) {
+  } else if (timer.kind == statistics_timer && phase_ == Phase::ready) {
     statistics_feed_.on_timer();
+  } else if (timer.kind == TimerKind::authentication && phase_ != Phase::awaiting_connect) {
+    handshake_->is_slow = true;
+    settle_reading();
   } else if (timer.kind == TimerKind::authentication) {
     close_with_error("no CONNECT within the authentication timeout",
                      CloseReason::authentication_timeout);

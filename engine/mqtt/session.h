@@ -106,7 +106,7 @@ class Session final : public ClientConnection, private SessionClient {
  private:
   enum class Phase : std::uint8_t { awaiting_connect, authenticating, opening, ready };
 
-  // It has no other use once CONNECT has arrived.
+  // It has no other use once the session is ready.
   static constexpr TimerKind statistics_timer = TimerKind::authentication;
 
   friend SessionClient;
@@ -151,7 +151,7 @@ class Session final : public ClientConnection, private SessionClient {
   }
   // Only a read shows that the client has abandoned its CONNECT.
   bool watches_for_close() const {
-    return handshake_ != nullptr && handshake_->follows_pause && !has_unread_input();
+    return handshake_ != nullptr && handshake_->may_be_abandoned() && !has_unread_input();
   }
   bool is_input_delayed() const { return intake_.is_paused() || is_packet_deferred_; }
   bool has_pending_publishes() const { return link_ != nullptr && link_->has_pending_publishes(); }

@@ -8,7 +8,7 @@
 
 #include "engine/base/text_number.h"
 #include "sim/tasks/memory_steps.h"
-#include "sim/tasks/mqtt_device.h"
+#include "sim/tasks/mqtt/mqtt_device.h"
 #include "sim/tasks/task.h"
 #include "sim/world/load_connection.h"
 

@@ -43,6 +43,7 @@ std::vector<Task> batch_handover_tasks();
 std::vector<Task> flush_tasks();
 std::vector<Task> leader_tasks();
 std::vector<Task> memory_tasks();
+std::vector<Task> mqtt_listing_tasks();
 std::vector<Task> mqtt_stream_tasks();
 std::vector<Task> mqtt_tasks();
 std::vector<Task> network_tasks();

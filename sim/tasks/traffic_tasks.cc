@@ -9,7 +9,7 @@
 
 #include "engine/base/text_number.h"
 #include "sim/client/stream_words.h"
-#include "sim/tasks/mqtt_device.h"
+#include "sim/tasks/mqtt/mqtt_device.h"
 #include "sim/tasks/task.h"
 #include "sim/world/load_connection.h"
 

@@ -14,6 +14,11 @@ constexpr std::size_t batch_bytes_max = std::size_t{256} << 10U;
 constexpr Duration outage_notice_interval = seconds(1);
 constexpr Duration lazy_batch_interval = milliseconds(10);
 
+bool is_subscribe(const PendingCommand& pending) {
+  Command command;
+  return decode(pending.bytes, command) && std::holds_alternative<Subscribe>(command.action);
+}
+
 }  // namespace
 
 Gateway::Gateway(JetStreamContext& jetstream, Bus& bus, RouteSync& route_sync, RandomStream& random,
@@ -101,20 +106,19 @@ void Gateway::on_event(Event& event) {
     }
   } else if (std::holds_alternative<BatchEnded>(event.notice)) {
     context_.uplink.end_batch();
-    is_asking_for_all_ = false;
+    asking_ = Asking::nothing;
   } else if (std::holds_alternative<Welcome>(event.notice)) {
-    told_wants_all_.reset();
-    is_asking_for_all_ = false;
+    if (asking_ != Asking::less) {  // otherwise the repeated batch narrows the new channel too
+      told_wants_all_.reset();
+      asking_ = Asking::nothing;
+    }
     for (const auto& [number, each] : links_) {
       each->on_new_channel();
     }
   } else if (const auto* const live = std::get_if<Live>(&event.notice)) {
     const ConnectionKey& publisher = live->live.publisher;
     const Link* const own = publisher.gateway == context_.id ? find(publisher.connection) : nullptr;
-    // The copies of a batch precede its outcomes, and wills and backfills name no publisher.
-    const bool is_of_other_batch = publisher.gateway != 0 && publisher.gateway != context_.id;
-    context_.may_miss_next_live =
-        told_wants_all_ == false || (is_asking_for_all_ && is_of_other_batch);
+    context_.may_miss_next_live = told_wants_all_ == false || asking_ == Asking::more;
     context_.live.on_live(*live, own == nullptr ? nullptr : own->client(), context_.unstored);
     context_.uplink.acknowledge();
   } else if (const auto* const unstored = std::get_if<Unstored>(&event.notice)) {
@@ -359,11 +363,16 @@ bool Gateway::is_ready(PendingCommand& command) {
   return context_.route_sync.has_passed(command.sync_round);
 }
 
+// A Subscribe waits until the coordinator sends every live copy, so that none with a gap behind it
+// can pass for a topic's latest message.
 void Gateway::begin_batch() {
+  // A connection that awaits its adoption gets a SUBACK without the coordinator.
+  const bool wants_all = context_.listeners > 0 || context_.unregistered > 0;
+  const bool wants_more = wants_all && told_wants_all_ == false;  // a new channel begins with all
   std::string batch;
   std::size_t count = 1;  // for a Listen
   for (PendingCommand& command : context_.commands) {
-    if (!is_ready(command)) {
+    if ((wants_more && is_subscribe(command)) || !is_ready(command)) {
       break;
     }
     if (!command.verdict.has_value()) {
@@ -373,15 +382,12 @@ void Gateway::begin_batch() {
       }
     }
   }
-  if (batch.empty()) {
+  if (batch.empty() && !wants_more) {
     return;
   }
-  const bool has_asked_for_less = told_wants_all_ == false;  // a new channel begins with all
-  // A connection that awaits its adoption gets a SUBACK without the coordinator.
-  if (const bool wants_all = context_.listeners > 0 || context_.unregistered > 0;
-      context_.is_ordered && std::exchange(told_wants_all_, wants_all) != wants_all) {
+  if (context_.is_ordered && std::exchange(told_wants_all_, wants_all) != wants_all) {
     submit({0, Listen{wants_all}}, true);
-    is_asking_for_all_ = wants_all && has_asked_for_less;
+    asking_ = wants_more ? Asking::more : (wants_all ? Asking::nothing : Asking::less);
     batch.insert(0, context_.commands.front().bytes);
   }
   if (std::exchange(context_.lazy_commands, 0) > 0) {

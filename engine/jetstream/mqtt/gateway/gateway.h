@@ -28,6 +28,9 @@ class Gateway {
   Instant wake_at() const;
 
  private:
+  // How the outstanding batch changes which live copies the coordinator sends.
+  enum class Asking : std::uint8_t { nothing, less, more };
+
   Link* find(ConnectionNumber number) const;
   void on_event(Event& event);
   void complete_first(Outcome& outcome);
@@ -53,7 +56,7 @@ class Gateway {
   bool may_be_unregistered_ = false;
   bool has_only_unregistered_ = false;  // and they were told
   std::optional<bool> told_wants_all_;  // the last Listen on this channel
-  bool is_asking_for_all_ = false;      // in the outstanding batch
+  Asking asking_ = Asking::nothing;
   Instant notice_at_;
   Instant lazy_batch_at_;  // lazy commands alone wait until then
 };

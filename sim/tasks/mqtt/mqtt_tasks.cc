@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/base/text_number.h"
-#include "sim/tasks/mqtt_device.h"
+#include "sim/tasks/mqtt/mqtt_device.h"
 #include "sim/tasks/task.h"
 #include "sim/world/load_connection.h"
 
@@ -132,99 +132,6 @@ void interrupt_retained_messages(TaskWorld& world) {
           "a retained message arrives twice");
 }
 
-void retain_long_topics(MqttDevice& sensor, std::uint64_t total) {
-  for (std::uint64_t number = 1; number <= total; ++number) {
-    sensor.send({"home/" + std::string(2000, 'a') + number_text(number), number, 1, true});
-    if (number % 20 == 0) {
-      sensor.await_replies();
-    }
-  }
-}
-
-// The leader changes while a tool lists the retained messages, and a sensor reports.
-void elect_during_a_listing(TaskWorld& world) {
-  constexpr std::uint64_t total = 300;
-  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
-  MqttDevice tool(world, {.id = "tool", .is_persistent = false, .filter = "home/#"});
-  retain_long_topics(sensor, total);
-  tool.subscribe();
-  world.send({"$JS.API.STREAM.LEADER.STEPDOWN.$MQTT_state", "stepped_down", {}, {}});
-  for (std::uint64_t number = total + 1; number <= 2 * total; ++number) {
-    sensor.send({"home/sensor", number, 1, false});
-    world.wait(milliseconds(1));
-  }
-  tool.listen_for(2 * total);
-  require(std::ranges::count_if(tool.delivered, [](auto each) { return each > total; }) == total,
-          "a subscriber misses messages during its listing");
-  tool.disconnect();
-  sensor.disconnect();
-}
-
-// A tool lists more retained messages than the feed sends at once, while a sensor reports.
-void list_retained_messages(TaskWorld& world) {
-  constexpr std::uint64_t total = 300;
-  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
-  retain_long_topics(sensor, total);
-  const auto qos = static_cast<std::uint32_t>(draw(world, 3));
-  MqttDevice tool(world,
-                  {.id = "tool", .is_persistent = false, .filter = "home/#", .filter_qos = qos});
-  tool.connect();
-  std::uint64_t last = total;
-  world.eventually(seconds(30), "the retained messages do not arrive", [&] {
-    for (int turn = 0; turn < 50; ++turn, world.wait(milliseconds(1))) {
-      if (tool.delivered.size() < total) {
-        sensor.send({"home/sensor", ++last, static_cast<std::uint32_t>(draw(world, 2)), false});
-      }
-      sensor.stay_connected();
-      tool.stay_connected();
-    }
-    return tool.values.size() > total && tool.values["home/sensor"] == last;
-  });
-  require(std::all_of(tool.delivered.begin(), tool.delivered.begin() + total,
-                      [](std::uint64_t number) { return number <= total; }),
-          "a live message precedes a retained one");
-  tool.disconnect();
-  sensor.disconnect();
-}
-
-// Panels subscribe while a sensor keeps replacing its retained value. None sees it go back.
-void subscribe_during_updates(TaskWorld& world) {
-  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
-  std::uint64_t last = 0;
-  for (int round = 0; round < 10; ++round) {
-    MqttDevice panel(world, {.id = "panel" + number_text(round),
-                             .is_persistent = false,
-                             .filter = "home/#",
-                             .filter_qos = static_cast<std::uint32_t>(draw(world, 3))});
-    const auto qos = static_cast<std::uint32_t>(draw(world, 2));
-    world.eventually(seconds(30), "the last retained value does not arrive", [&] {
-      for (int turn = 0; turn < 50; ++turn, world.wait(microseconds(200 + draw(world, 2000)))) {
-        if (panel.delivered.size() < 10) {
-          sensor.send({"home/sensor", ++last, qos, true});
-        }
-        sensor.stay_connected();
-        panel.stay_connected();
-      }
-      return panel.delivered.size() >= 10 && panel.delivered.back() == last;
-    });
-    require(std::ranges::is_sorted(panel.delivered), "an older value follows the retained one");
-    panel.disconnect();
-  }
-  // A gateway without subscribers is sent the first of these two values, but not the second.
-  for (int round = 0; round < 10; ++round) {
-    MqttDevice panel(world, {.id = "late" + number_text(round), .is_persistent = false});
-    panel.connect();
-    sensor.send({"home/sensor", ++last, 0, true});
-    sensor.send({"home/sensor", ++last, 1, true});
-    world.wait(microseconds(draw(world, 2 * world.knobs().disk_us)));
-    panel.try_subscribe("home/#", 1);
-    panel.listen_until_silence();
-    require(panel.values["home/sensor"] == last, "a new subscriber ends with an older value");
-    panel.disconnect();
-  }
-  sensor.disconnect();
-}
-
 constexpr std::uint64_t offline = 1;
 constexpr std::uint64_t online = 2;
 
@@ -241,13 +148,10 @@ void keep_connected(TaskWorld& world, const std::vector<MqttDevice*>& devices, D
 }
 
 void require_values(TaskWorld& world, const std::map<std::string, std::uint64_t>& expected) {
-  MqttDevice reader(world, {.id = "reader", .is_persistent = false, .filter = "home/#"});
-  reader.subscribe();
-  reader.listen_until_silence();
-  reader.disconnect();
+  std::map<std::string, std::uint64_t> stored = read_retained(world);
   for (const auto& [topic, value] : expected) {
-    require(reader.values[topic] == value, topic + " ends as " + number_text(reader.values[topic]) +
-                                               ", not " + number_text(value));
+    require(stored[topic] == value,
+            topic + " ends as " + number_text(stored[topic]) + ", not " + number_text(value));
   }
 }
 
@@ -419,7 +323,7 @@ void leave_a_paused_server(TaskWorld& world) {
   bridge.disconnect();
 }
 
-// A plug gives up its CONNECT to a paused server, and connects to another one.
+// A plug gives up its CONNECT to a paused or isolated server, and connects to another one.
 void give_up_a_connect(TaskWorld& world) {
   Node& paused = world.nodes()[world.random().below(3)];
   MqttDevice first(world, with_status("plug", "home/plug"));
@@ -432,7 +336,8 @@ void give_up_a_connect(TaskWorld& world) {
   if (one_in(world, 2)) {
     idle.subscribe();  // its gateway then resumes with a channel and a recent commit index
   }
-  world.inject({FaultKind::freeze, {paused.number()}, {}, 2'500'000 + draw(world, 6'000'000), 0});
+  const FaultKind kind = one_in(world, 2) ? FaultKind::freeze : FaultKind::partition;
+  world.inject({kind, {paused.number()}, {}, 2'500'000 + draw(world, 6'000'000), 0});
   keep_connected(world, {&first, &home}, milliseconds(500));
   first.disconnect();
   second.report("home/plug", online, 1);
@@ -485,8 +390,6 @@ void inherit_a_value(TaskWorld& world) {
   require_values(world, {{"home/a", 4}});
   sensor.disconnect();
 }
-
-void use_mqtt(Scenario& scenario) { scenario.knobs.mqtt = 1; }
 
 void limit_the_queue(Scenario& scenario) {
   scenario.knobs.mqtt = 1;
@@ -560,8 +463,6 @@ std::vector<Task> mqtt_tasks() {
       {.name = "features/mqtt_resubscribe", .play = change_subscriptions},
       {.name = "features/mqtt_at_most_once", .play = crash_after_qos_0},
       {.name = "features/mqtt_retained_rest", .play = interrupt_retained_messages},
-      {.name = "features/mqtt_retained_listing", .play = list_retained_messages},
-      {.name = "features/mqtt_retained_updates", .play = subscribe_during_updates},
       {.name = "features/mqtt_power_cut", .play = cut_the_power},
       {.name = "features/stale_boot", .play = boot_with_stale_clocks, .nodes = {3, 3, 3, 1}},
       {.name = "features/mqtt_stop", .play = leave_before_a_stop},
@@ -572,7 +473,6 @@ std::vector<Task> mqtt_tasks() {
       {.name = "features/mqtt_inherited", .play = inherit_a_value, .nodes = {3}},
       {.name = "features/mqtt_unstored", .play = lose_an_unstored_value, .nodes = {3}},
       {.name = "features/mqtt_lost_routes", .play = lose_the_routes, .nodes = {3}},
-      {.name = "features/mqtt_listing_election", .play = elect_during_a_listing, .nodes = {3}},
   };
   for (Task& task : tasks) {
     task.has_random_faults = false;

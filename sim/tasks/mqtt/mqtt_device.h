@@ -155,4 +155,15 @@ class MqttDevice {
   Instant heard_at_;
 };
 
+inline void use_mqtt(Scenario& scenario) { scenario.knobs.mqtt = 1; }
+
+// The retained values under home/, by topic.
+inline std::map<std::string, std::uint64_t> read_retained(TaskWorld& world) {
+  MqttDevice reader(world, {.id = "reader", .is_persistent = false, .filter = "home/#"});
+  reader.subscribe();
+  reader.listen_until_silence();
+  reader.disconnect();
+  return reader.values;
+}
+
 }  // namespace rubus::sim

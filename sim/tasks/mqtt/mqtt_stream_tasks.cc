@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "engine/base/text_number.h"
-#include "sim/tasks/mqtt_device.h"
+#include "sim/tasks/mqtt/mqtt_device.h"
 #include "sim/tasks/task.h"
 
 namespace rubus::sim {

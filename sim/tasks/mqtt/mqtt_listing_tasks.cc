@@ -1,0 +1,140 @@
+// What a new MQTT subscriber gets while the retained messages change.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "sim/tasks/mqtt/mqtt_device.h"
+#include "sim/tasks/task.h"
+
+namespace rubus::sim {
+namespace {
+
+void retain_long_topics(MqttDevice& sensor, std::uint64_t total) {
+  for (std::uint64_t number = 1; number <= total; ++number) {
+    sensor.send({"home/" + std::string(2000, 'a') + number_text(number), number, 1, true});
+    if (number % 20 == 0) {
+      sensor.await_replies();
+    }
+  }
+}
+
+// The leader changes while a tool lists the retained messages, and a sensor reports.
+void elect_during_a_listing(TaskWorld& world) {
+  constexpr std::uint64_t total = 300;
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  MqttDevice tool(world, {.id = "tool", .is_persistent = false, .filter = "home/#"});
+  retain_long_topics(sensor, total);
+  tool.subscribe();
+  world.send({"$JS.API.STREAM.LEADER.STEPDOWN.$MQTT_state", "stepped_down", {}, {}});
+  for (std::uint64_t number = total + 1; number <= 2 * total; ++number) {
+    sensor.send({"home/sensor", number, 1, false});
+    world.wait(milliseconds(1));
+  }
+  tool.listen_for(2 * total);
+  require(std::ranges::count_if(tool.delivered, [](auto each) { return each > total; }) == total,
+          "a subscriber misses messages during its listing");
+  tool.disconnect();
+  sensor.disconnect();
+}
+
+// A tool lists more retained messages than the feed sends at once, while a sensor reports.
+void list_retained_messages(TaskWorld& world) {
+  constexpr std::uint64_t total = 300;
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  retain_long_topics(sensor, total);
+  const auto qos = static_cast<std::uint32_t>(draw(world, 3));
+  MqttDevice tool(world,
+                  {.id = "tool", .is_persistent = false, .filter = "home/#", .filter_qos = qos});
+  tool.connect();
+  std::uint64_t last = total;
+  world.eventually(seconds(30), "the retained messages do not arrive", [&] {
+    for (int turn = 0; turn < 50; ++turn, world.wait(milliseconds(1))) {
+      if (tool.delivered.size() < total) {
+        sensor.send({"home/sensor", ++last, static_cast<std::uint32_t>(draw(world, 2)), false});
+      }
+      sensor.stay_connected();
+      tool.stay_connected();
+    }
+    return tool.values.size() > total && tool.values["home/sensor"] == last;
+  });
+  require(std::all_of(tool.delivered.begin(), tool.delivered.begin() + total,
+                      [](std::uint64_t number) { return number <= total; }),
+          "a live message precedes a retained one");
+  tool.disconnect();
+  sensor.disconnect();
+}
+
+// Panels subscribe while a sensor keeps replacing its retained value. None sees it go back.
+void subscribe_during_updates(TaskWorld& world) {
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  std::uint64_t last = 0;
+  for (int round = 0; round < 10; ++round) {
+    MqttDevice panel(world, {.id = "panel" + number_text(round),
+                             .is_persistent = false,
+                             .filter = "home/#",
+                             .filter_qos = static_cast<std::uint32_t>(draw(world, 3))});
+    const auto qos = static_cast<std::uint32_t>(draw(world, 2));
+    world.eventually(seconds(30), "the last retained value does not arrive", [&] {
+      for (int turn = 0; turn < 50; ++turn, world.wait(microseconds(200 + draw(world, 2000)))) {
+        if (panel.delivered.size() < 10) {
+          sensor.send({"home/sensor", ++last, qos, true});
+        }
+        sensor.stay_connected();
+        panel.stay_connected();
+      }
+      return panel.delivered.size() >= 10 && panel.delivered.back() == last;
+    });
+    require(std::ranges::is_sorted(panel.delivered), "an older value follows the retained one");
+    panel.disconnect();
+  }
+  sensor.disconnect();
+}
+
+// A gateway without subscribers is sent a QoS 0 value or a will, but not the QoS 1 value after it.
+void subscribe_between_values(TaskWorld& world) {
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  const auto pause = [&world] { world.wait(microseconds(draw(world, 2 * world.knobs().disk_us))); };
+  std::uint64_t last = 0;
+  for (int round = 0; round < 20; ++round) {
+    const MqttMessage first{"home/sensor", ++last, 0, true};
+    MqttDevice dying(world, {.id = "dying", .is_persistent = false, .will = first});
+    MqttDevice panel(world, {.id = "panel" + number_text(round), .is_persistent = false});
+    panel.connect();
+    sensor.connect();
+    const bool is_will = round % 2 == 1;
+    if (is_will) {
+      dying.connect();
+      dying.disconnect();
+      pause();
+    } else {
+      sensor.send(first);
+    }
+    sensor.send({"home/sensor", ++last, 1, true});
+    pause();
+    panel.try_subscribe("home/#", 1);
+    panel.listen_until_silence();
+    panel.disconnect();
+    const std::uint64_t stored = is_will ? read_retained(world)["home/sensor"] : last;
+    require(panel.values["home/sensor"] == stored, "a new subscriber ends with an older value");
+  }
+  sensor.disconnect();
+}
+
+}  // namespace
+
+std::vector<Task> mqtt_listing_tasks() {
+  std::vector<Task> tasks = {
+      {.name = "features/mqtt_retained_listing", .play = list_retained_messages},
+      {.name = "features/mqtt_retained_updates", .play = subscribe_during_updates},
+      {.name = "features/mqtt_first_subscriber", .play = subscribe_between_values},
+      {.name = "features/mqtt_listing_election", .play = elect_during_a_listing, .nodes = {3}},
+  };
+  for (Task& task : tasks) {
+    task.has_random_faults = false;
+    task.configure = use_mqtt;
+  }
+  return tasks;
+}
+
+}  // namespace rubus::sim
