@@ -183,6 +183,7 @@ void LeafSession::join() {
       context_.step.now + std::min(context_.step.options->leaf.ping_interval, first_ping_max);
   // The other end waits for on_info(), because not every leaf node would notice a close.
   silence_.start(is_dialed());
+  silence_.set_peer_watches(link_.role.reads_paths);
   arm_ping_timer();
   table_.on_joined(*this);
   context_.tell_connected(record(nullptr).connection);
@@ -349,6 +350,7 @@ void LeafSession::on_info(std::string_view json) {
       silence_.start();
     }
     link_.role.reads_paths = link_.role.reads_paths || info.message_paths;
+    silence_.set_peer_watches(link_.role.reads_paths);
     link_.note_payload_limit(info.max_payload, info.added_headers);
     return;
   }
@@ -461,6 +463,7 @@ void LeafSession::send_connect(LeafConnect connect) {
     return;
   }
   link_.role.is_spoke = !remote->is_hub;
+  link_.role.is_isolated = context_.step.options->leaf.isolate_leafnode_interest;
   link_.remote_protocol = info_.protocol;
   link_.form.headers = info_.headers && options.headers;
   phase_ = Phase::awaiting_answer;

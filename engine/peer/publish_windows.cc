@@ -70,8 +70,9 @@ std::optional<GateId> PublishWindows::probe(Subscription& remote, std::uint64_t 
     check(window, remote, is_imported);
   }
   units -= std::min(units, std::exchange(window.padding_units, 0));
-  if (!window.is_stream) {
+  if (!window.is_stream || is_peer_quiet) {
     window.unanswered_units = window.unprobed_units = 0;
+    release(window);
     return std::nullopt;
   }
   window.unanswered_units += units;

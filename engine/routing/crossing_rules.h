@@ -15,7 +15,7 @@ struct LinkRole {
   ConnectionKind kind = ConnectionKind::route;
   OriginNumber origin = 0;   // of a leaf connection: the cluster at the other end
   bool is_spoke = false;     // the other end is the hub
-  bool is_isolated = false;  // the other end is not told what other leaf nodes want
+  bool is_isolated = false;  // it gets neither the interest nor the messages of other leaf links
   bool reads_paths = false;  // the other end announced rubus_paths
 };
 
@@ -33,6 +33,9 @@ inline bool may_cross(const MessageSource& source, const LinkRole& to, bool is_i
     return source.kind != ConnectionKind::route &&
            (source.hub_copy == HubCopy::none ||
             (source.hub_copy == HubCopy::mapped && to.reads_paths));
+  }
+  if (to.is_isolated && source.origin != 0) {
+    return false;
   }
   // Every server of a cluster joins the hub itself. A hub that drops the path could not end a
   // cycle.
@@ -73,14 +76,12 @@ inline std::uint64_t visible_interest(const Interest& interest, const LeafIntere
            (is_first_shard ? interest.routes : 0);
   }
   std::uint64_t sum = interest.local + interest.siblings + shared_interest(interest);
-  if (!to.is_isolated || to.is_spoke) {
-    sum += interest.leafs.direct - own.direct;
-  }
+  std::uint64_t of_other_leafs = interest.leafs.direct - own.direct;
   if (!to.is_spoke) {
     sum += interest.routes + interest.stand_ins;
-    sum += interest.leafs.routed - own.routed + interest.leafs.hub - own.hub;
+    of_other_leafs += interest.leafs.routed - own.routed + interest.leafs.hub - own.hub;
   }
-  return sum;
+  return to.is_isolated ? sum : sum + of_other_leafs;
 }
 
 }  // namespace rubus

@@ -35,14 +35,14 @@ void SilenceWatch::ping() {
 }
 
 void SilenceWatch::on_heard() {
-  waiting_since_ = step_.now;
+  heard_at_ = waiting_since_ = step_.now;
   hurried_until_ = Instant::never();
   is_suspect_ = false;
 }
 
 void SilenceWatch::on_pong() {
   if (unanswered_ == 1) {
-    const bool is_prompt = judges_ && step_.now < last_ping_at_ + watch_pause_max;
+    const bool is_prompt = judges_ && peer_watches_ && step_.now < last_ping_at_ + watch_pause_max;
     carried_ = is_prompt ? last_ping_ - confirmed_ : 0;
     confirmed_ = last_ping_;
   }
@@ -68,6 +68,16 @@ Instant SilenceWatch::silent_at() const {
                   waiting_since_ + watch_silence_max + slow_link_byte_time * backlog);
 }
 
+bool SilenceWatch::is_quiet() const {
+  return peer_watches_ && step_.now > heard_at_ + watch_silence_max;
+}
+
+// Bytes arrive, but the peer's next PING is still behind them.
+bool SilenceWatch::reads_backlog() const {
+  return !judges_ && peer_watches_ && step_.now < heard_at_ + watch_ping_interval &&
+         step_.now > pinged_at_ + watch_ping_interval + watch_pause_max;
+}
+
 bool SilenceWatch::on_timer(Instant deadline) {
   // The answer may wait in the socket while this server does not run or does not read.
   const bool is_paused = intake_.is_paused();
@@ -82,7 +92,7 @@ bool SilenceWatch::on_timer(Instant deadline) {
     // A server that does not read, or reads a long backlog, answers no PING. It shows by its own
     // that it is alive.
     const bool is_reading = waiting_since_ > last_ping_at_;
-    if ((judges_ && (unanswered_ == 0 || is_reading)) || is_paused) {
+    if ((judges_ && (unanswered_ == 0 || is_reading)) || is_paused || reads_backlog()) {
       ping();
     }
   }

@@ -24,8 +24,12 @@ class SilenceWatch {
   // Until then the watch sends nothing and never reports silence.
   // Without `judges` it only shows a peer that watches that this server is alive.
   void start(bool judges = true);
+  // A peer that watches also pings while it reads a backlog, and expects the same. nats-server does
+  // neither.
+  void set_peer_watches(bool watches) { peer_watches_ = watches; }
   void ping();
   void on_heard();
+  void on_ping() { pinged_at_ = step_.now; }
   void on_pong();
   void on_sent(std::uint64_t bytes) { sent_ += bytes; }
 
@@ -39,20 +43,26 @@ class SilenceWatch {
   // Sends a PING if one is due. Returns false if the peer is silent. `deadline` is the timer's.
   bool on_timer(Instant deadline);
   Instant due_at() const;
+  // The peer watches, so it would have sent a PING by now if it were alive.
+  bool is_quiet() const;
 
  private:
   Instant silent_at() const;
+  bool reads_backlog() const;
 
   const StepContext& step_;
   Wire& wire_;
   const Intake& intake_;
   Instant ping_at_ = Instant::never();
   Instant last_ping_at_;
+  Instant heard_at_;
+  Instant pinged_at_;      // by the peer
   Instant waiting_since_;  // the oldest unanswered PING, or the last input after it
   Instant hurried_until_ = Instant::never();
   std::uint32_t unanswered_ = 0;
   bool is_suspect_ = false;
   bool judges_ = false;
+  bool peer_watches_ = true;
   std::uint64_t carried_ = 0;  // bytes of the last interval, if its PING was answered promptly
   // Positions in the outbound byte stream. Invariant: confirmed_ <= awaited_ <= last_ping_.
   std::uint64_t sent_ = 0;

@@ -32,5 +32,5 @@ endif()
 if(RUBUS_NATS_SERVER)
   add_leaf_test(control_leaf control ${RUBUS_NATS_SERVER} ${RUBUS_NATS_SERVER})
   add_delivery_test(control_leaf_delivery control ${RUBUS_NATS_SERVER} ${RUBUS_NATS_SERVER}
-                    Imports Domains)
+                    Imports Isolation Domains)
 endif()

@@ -298,6 +298,39 @@ class Groups(SiteCase):
         self.count_copies(hub.connect("A"), "old", [worker, at_hub], 1)
 
 
+class Isolation(SiteCase):
+    ISOLATE = "isolate_leafnode_interest: true"
+
+    def assert_isolated(self, first, second, between):
+        """Clients of the server between two sites reach both, and they do not reach each other."""
+        for sender, other in ((first, second), (second, first)):
+            up, down = f"{sender.name}.up", f"{sender.name}.down"
+            listener = other.connect().sub(f"{sender.name}.*").sync()
+            self.count_copies(between.connect(), down, [listener], 1)
+            listener.inbox.clear()
+            self.count_copies(sender.connect(), up, [between.connect().sub(up).sync()], 1)
+            self.assertFalse(listener.sync().inbox)
+
+    def test_a_subscriber_of_the_hub_does_not_join_its_sites(self):
+        hub = self.hub(leafnodes=self.ISOLATE).start()
+        self.assert_isolated(*(self.leaf(hub, name=name).start() for name in "ab"), hub)
+
+    def test_sites_of_different_hub_servers(self):
+        hubs = []
+        for name in ("hub0", "hub1"):
+            hubs.append(self.hub(name, leafnodes=f"{self.ISOLATE}, no_advertise: true", cluster="",
+                                 routes=[each.url for each in hubs]).start())
+        self.wait_mesh(hubs)
+        self.assert_isolated(self.leaf(hubs[0], name="a").start(),
+                             self.leaf(hubs[1], name="b").start(), hubs[0])
+
+    def test_a_hub_that_is_a_leaf_node_too(self):
+        top = self.hub("top").start()
+        hub = self.hub(leafnodes=f"""{self.ISOLATE}
+            remotes: [{{url: "nats://127.0.0.1:{top.leaf_port}"}}]""").start()
+        self.assert_isolated(top, self.leaf(hub).start(), hub)
+
+
 class Domains(SiteCase):
     def test_a_default_domain_takes_plain_requests_and_bucket_writes_to_the_hub(self):
         hub = self.hub(top=self.jetstream("hub", "hub") + accounts(A="jetstream: enabled")).start()

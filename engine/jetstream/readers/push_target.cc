@@ -93,6 +93,7 @@ void PushTarget::request_flow_reply() {
   flow_.reply = "$JS.FC." + ack_scope_ + stream_.config().name + "." + consumer_.name() + "." +
                 context_.tokens.token(4);
   flow_.requested = flow_.sent;
+  flow_.requested_at = context_.step.now;
   flow_.request_at = Instant::never();
   send_status(flow_.reply, status_block("100 FlowControl Request", {}));
 }
@@ -104,7 +105,10 @@ bool PushTarget::on_flow_reply(std::string_view subject) {
     return false;
   }
   flow_.reply.clear();
-  flow_.window = std::min(flow_.window * 2, window_max);
+  // A larger window would only lengthen the queue of a slow link, which others share.
+  if (!acks_by_flow_control() || context_.step.now < flow_.requested_at + seconds(2)) {
+    flow_.window = std::min(flow_.window * 2, window_max);
+  }
   flow_.sent -= std::min(flow_.sent, flow_.requested);
   if (!is_window_open()) {
     request_flow_reply();  // no delivery would trigger it

@@ -38,7 +38,7 @@ class PushTarget {
   void on_delivered(std::uint64_t bytes);
   // False if `subject` is not that of the outstanding flow control request.
   bool on_flow_reply(std::string_view subject);
-  void reset_flow() { flow_ = Flow(); }
+  void reset_flow() { flow_ = first_flow(); }
 
   void restart_heartbeat();
   // Before another leader starts the interval again.
@@ -53,15 +53,23 @@ class PushTarget {
 
  private:
   struct Flow {
-    std::uint64_t window = std::uint64_t{2} << 20U;
-    std::uint64_t sent = 0;                 // bytes that no reply has confirmed
-    std::uint64_t requested = 0;            // those of them sent before the request
+    std::uint64_t window = 0;
+    std::uint64_t sent = 0;       // bytes that no reply has confirmed
+    std::uint64_t requested = 0;  // those of them sent before the request
+    Instant requested_at;
     std::string reply;                      // subject of the outstanding request, or empty
     Instant request_at = Instant::never();  // for acknowledgements, if no heartbeat comes first
   };
 
   bool acks_by_flow_control() const {
     return consumer_.config().ack_policy == AckPolicy::flow_control;
+  }
+  // A copy starts again behind its last reply, so that reply must get through a slow link before
+  // the link fails.
+  Flow first_flow() const {
+    Flow flow;
+    flow.window = std::uint64_t{acks_by_flow_control() ? 128U : 2048U} << 10U;
+    return flow;
   }
   // nats.js takes a heartbeat for the end of a bucket's keys or history.
   bool is_listing() const;
@@ -77,7 +85,7 @@ class PushTarget {
   const Consumer& consumer_;
   Route route_;
   std::unique_ptr<MatchResult> others_;  // the last result of without_own_stream(), if it differed
-  Flow flow_;
+  Flow flow_ = first_flow();
   bool has_warned_ = false;
   Instant delivered_at_ = Instant::never();
   Instant next_heartbeat_ = Instant::never();

@@ -170,6 +170,41 @@ TEST_F(LeafCredit, only_the_publisher_to_the_other_ends_stream_waits_for_credit)
   EXPECT_FALSE(shard.is_paused(publisher));
 }
 
+TEST_F(LeafCredit, a_publisher_waits_for_a_slow_site_but_not_for_a_dead_one) {
+  join(true);
+  shard.send(leaf, "INFO {\"rubus_paths\":true}\r\nLS+ far.>\r\n");
+  const int publisher = shard.connect();
+  shard.send(publisher, bulk("PUB", "far.a", 5));
+  shard.send(leaf, control("STREAM", 1, "far.>"));
+  for (int second = 0; second < 10; ++second) {
+    shard.send(leaf, "PING\r\n");
+    shard.advance(seconds(1));
+  }
+  EXPECT_LT(send_until_paused(publisher, bulk("PUB", "far.a", 1), 60), 45);
+  for (int second = 0; second < 7; ++second) {
+    shard.advance(seconds(1));
+  }
+  EXPECT_EQ(send_until_paused(publisher, bulk("PUB", "far.a", 1), 60), 60);
+  shard.send(leaf, "PING\r\n");
+  EXPECT_LT(send_until_paused(publisher, bulk("PUB", "far.a", 1), 60), 45);
+}
+
+TEST_F(LeafCredit, a_hub_pings_only_while_the_leaf_nodes_pings_wait_behind_a_backlog) {
+  join(true);
+  shard.send(leaf, "INFO {\"rubus_paths\":true}\r\n");
+  const auto count_pings = [this](std::string_view input) {
+    std::string output;
+    for (int tenth = 0; tenth < 100; ++tenth) {
+      shard.advance(milliseconds(100));
+      output += shard.take(leaf);
+      output += shard.send(leaf, input);
+    }
+    return count_of(output, "PING");
+  };
+  EXPECT_LE(count_pings("PING\r\n"), 1U);  // the first keep-alive
+  EXPECT_GE(count_pings("LMSG backlog 1\r\nx\r\n"), 4U);
+}
+
 // ---- acknowledgements of a paused connection ----------------------------------------------------
 
 class PausedWorker : public LeafCredit {

@@ -123,6 +123,22 @@ TEST(LeafRemote, sends_pings_while_it_reads_a_backlog) {
   EXPECT_TRUE(hub.is_quiet());
 }
 
+// nats-server sends nothing while it reads a backlog, so only the slowest link's time counts.
+TEST(LeafRemote, outlasts_a_dip_of_a_fast_link_to_nats_server) {
+  HubSide hub(leaf());
+  const int connection = join(hub);
+  hub.shard.send(connection, "LS+ a\r\n");
+  const int sensor = hub.shard.connect();
+  for (int tenth = 0; tenth < 200; ++tenth) {
+    hub.shard.send(sensor, "PUB a 20000\r\n" + std::string(20'000, 'x') + "\r\n");
+    hub.shard.advance(milliseconds(100));
+    if (hub.shard.take(connection).find("PING\r\n") != std::string::npos && tenth < 80) {
+      hub.shard.send(connection, "PONG\r\n");
+    }
+  }
+  EXPECT_TRUE(hub.is_quiet());
+}
+
 TEST(LeafRemote, resolves_dials_and_says_the_recorded_connect) {
   HubSide hub(leaf());
   EXPECT_EQ(hub.resolve({1}), "hub.example");
