@@ -82,7 +82,7 @@ bool Eraser::on(const DiskDone& done, std::vector<StoreEvent>& events) {
   const bool was_writing = written.segment != 0;
   if (was_writing && done.status == DiskStatus::done) {
     overwritten_.insert(written);
-  } else if (was_writing && done.status == DiskStatus::failed) {
+  } else if (was_writing && is_final_error(done.status)) {
     journal_.fail({DiskFileKind::segment, written.segment}, "cannot be written", done, events);
   }
   const auto found = ledger_.erasures().find(word_);

@@ -32,7 +32,8 @@ bool MessageReader::on(const DiskDone& done, Ledger& ledger, std::vector<StoreEv
   std::vector<Waiting> all = std::move(found->second);
   waiting_.erase(found);
   for (Waiting& waiting : all) {
-    if (done.status == DiskStatus::done) {
+    waiting.fetched.has_failed = done.status != DiskStatus::done;
+    if (!waiting.fetched.has_failed) {
       waiting.fetched.bytes = done.bytes;
     }
     const Log* const log = ledger.find(waiting.wish.log.value);
@@ -96,6 +97,7 @@ void MessageReader::go_on(Waiting& waiting, const Log& log, std::vector<StoreEve
       each.bytes = Slice::copy_of(pool_, each.bytes.view());
     }
   }
+  answer.event.is_io_error = answer.event.damaged != 0 && fetched.has_failed;
   events.push_back(std::move(answer.event));
 }
 

@@ -28,6 +28,7 @@ class MessageReader {
     Place place;
     std::uint32_t asked;
     Slice bytes;
+    bool has_failed = false;
   };
   struct Answer {
     MessagesRead event;

@@ -1,8 +1,8 @@
 // ReadRetry: holds back failed disk reads until it is clear that the storage as a whole works.
 //
-// A Store takes a failed read for a damaged message, and consumers skip a damaged message that has
-// no replica. That is right for a bad sector and wrong for an outage. The supervisor therefore
-// probes the directory before each retry, and closes the store if the probe fails.
+// After a failed read, the engine repairs the data from another replica. That is right for a bad
+// sector and wrong for an outage. The supervisor therefore probes the directory before each retry,
+// and closes the store if the probe fails.
 #pragma once
 
 #include <cstddef>

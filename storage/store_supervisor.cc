@@ -58,6 +58,7 @@ StoreSupervisor::StoreSupervisor(BlockPool& blocks, const StoreSettings& setting
 void StoreSupervisor::replace_store() {
   ensure(draining_ == nullptr, "a store starts only after its predecessor has drained");
   settings_.identity = identities_.next();
+  settings_.starts_full = std::exchange(has_lacked_space_, false);
   if (store_ != nullptr && store_->is_ready()) {
     settings_.verifies_deferred_parts = store_->has_found_corrupt_part();
   }
@@ -127,6 +128,7 @@ void StoreSupervisor::on_store_answer(const DiskDone& done, Events& events) {
   const bool is_error = done.status != DiskStatus::done;
   has_write_error_ = is_error && verdict == ReadRetry::Verdict::not_a_read;
   has_read_error_ = is_error && !has_write_error_;
+  has_lacked_space_ = done.status == DiskStatus::sync_lacks_space;
   if (!is_error && expects_files_ && done.ticket == listing_ &&
       done.report->listing.files.empty()) {
     // Recovery would take this listing for a new directory.

@@ -71,11 +71,12 @@ class StoreSupervisor {
   bool is_discarding_ = false;
   bool wants_quarantine_ = false;
 
-  bool expects_files_ = false;    // the directory held an open store
-  bool has_write_error_ = false;  // in the latest answer
-  bool has_read_error_ = false;   // likewise
-  bool was_read_error_ = false;   // of the previous failed recovery
-  bool had_outage_ = false;       // since the process started
+  bool expects_files_ = false;     // the directory held an open store
+  bool has_write_error_ = false;   // in the latest answer
+  bool has_read_error_ = false;    // likewise
+  bool has_lacked_space_ = false;  // likewise
+  bool was_read_error_ = false;    // of the previous failed recovery
+  bool had_outage_ = false;        // since the process started
   Instant refused_since_ = Instant::never();
   Instant ready_since_ = Instant::never();
   Instant retry_at_ = Instant::never();

@@ -160,7 +160,10 @@ void JetStream::on(MessagesRead& read) {
   if (!requests_.empty()) {
     go_on();
   }
-  if (const StreamHost* const home = streams_.find(read.log)) {
+  if (StreamHost* const home = streams_.find(read.log)) {
+    if (read.damaged != 0) {
+      home->replica().damaged().set_unreadable(read.damaged, read.is_io_error);
+    }
     end_at_gap(home->stream().messages(), reading.first, std::min(reading.last, home->committed()),
                read);
   }

@@ -162,8 +162,9 @@ std::string why_leaderless(const CatalogueKeeper& catalogue) {
   return catalogue.has_all()
              ? with_details(
                    health_reasons::no_meta_leader,
-                   " although all servers are connected; if this persists, too many "
-                   "servers have lost their store_dir: restore one, or see `rubus recover --help`")
+                   " although all servers are connected; if this persists, check for slow disks. "
+                   "If too many "
+                   "servers have lost their store_dir, restore one, or see `rubus recover --help`")
              : with_details(health_reasons::meta_leader_unreachable,
                             ": check that every server has a route to every other");
 }

@@ -5,6 +5,12 @@
 
 namespace rubus {
 
+namespace {
+
+constexpr Duration retry_gap_max = seconds(3);
+
+}  // namespace
+
 void DiskWatch::on_requested(const DiskOp& operation, Instant now) {
   // Beyond the limits, operations are not timed.
   constexpr std::size_t others_max = 32;
@@ -29,11 +35,26 @@ Duration DiskWatch::hung_for(Instant now) const {
   return now < hung_at() ? Duration() : now - std::min(waiting_since(), other_since);
 }
 
+bool DiskWatch::fails_to_read(Instant now) const {
+  return now < failing_.until && failing_.until > failing_.since + retry_gap_max + seconds(3);
+}
+
+// Only reads are repeated under their ticket. One of them is enough to watch.
+void DiskWatch::watch_retries(const DiskDone& done, Instant now) {
+  const bool is_failure = done.status == DiskStatus::failed;
+  if (is_failure && now >= failing_.until) {
+    failing_ = {done.ticket, now, now + retry_gap_max};
+  } else if (done.ticket == failing_.ticket) {
+    failing_.until = is_failure ? now + retry_gap_max : now;
+  }
+}
+
 void DiskWatch::on_done(const DiskDone& done, Instant now) {
+  watch_retries(done, now);
   const auto found = std::find_if(pending_.begin(), pending_.end(), [&done](const Pending& each) {
     return each.ticket == done.ticket;
   });
-  if (done.status == DiskStatus::failed) {
+  if (is_final_error(done.status)) {
     failed_.extend(now, now, 1);
   }
   if (found == pending_.end()) {

@@ -33,6 +33,8 @@ class DiskWatch {
   Instant hung_at() const;
   // The same, unless the disk is working through a long queue.
   Instant stuck_at() const { return std::max(hung_at(), progress_at_ + seconds(3)); }
+  // The store has been repeating a read for some seconds, in vain.
+  bool fails_to_read(Instant now) const;
   // The age of the oldest unfinished operation if the disk hangs, and otherwise 0.
   Duration hung_for(Instant now) const;
   bool has_open_episode() const { return slow_.is_open() || failed_.is_open(); }
@@ -43,9 +45,17 @@ class DiskWatch {
     Instant since;
     bool is_fsync = false;
   };
+  struct Failing {
+    DiskTicket ticket;
+    Instant since;
+    Instant until;  // unless it fails again
+  };
+
+  void watch_retries(const DiskDone& done, Instant now);
 
   std::vector<Pending> pending_;  // oldest first
   Instant progress_at_;           // when the oldest of them last finished
+  Failing failing_;
   FsyncStats fsyncs_;
   Episode slow_{EventKind::slow_io};
   Episode failed_{EventKind::failed_io};

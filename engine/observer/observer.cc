@@ -57,7 +57,7 @@ void Observer::after_step(const InputBatch& batch, Output& output) {
     writes = writes || operation.action == DiskAction::write;
   }
   has_written_ = has_written_ || writes;
-  context_.is_disk_hung = batch.now >= disk_.stuck_at();
+  context_.is_disk_hung = batch.now >= disk_.stuck_at() || disk_.fails_to_read(batch.now);
   watch_store(events);
   log_hung_disk(output);
   memory_watch_.after_step(output);

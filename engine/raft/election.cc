@@ -7,18 +7,37 @@ namespace {
 // After a disconnect, voters start their pre-votes this far apart, so that they rarely compete.
 constexpr Duration early_pre_vote_stagger = milliseconds(20);
 constexpr Duration early_pre_vote_interval = milliseconds(60);
+constexpr Duration hung_write = seconds(6);
+constexpr Duration others_save_within = seconds(4);
 
 }  // namespace
 
-// A candidate whose disk hangs cannot win, and each of its pre-votes would delay the others.
+// A member whose disk hangs cannot win, and each of its pre-votes would delay the others. It would
+// also drop the vote that it has yet to send.
 Instant Election::timeout_at() const {
-  const bool awaits_disk = role_ == RaftRole::candidate && !granted_.contains(state_.context.self);
-  return may_campaign() && !awaits_disk ? std::min(timer_start_ + timeout_, early_pre_vote_at_)
-                                        : Instant::never();
+  const bool awaits_disk =
+      !state_.is_vote_durable() || unsent_vote_.value != 0 ||
+      (role_ == RaftRole::candidate && !granted_.contains(state_.context.self));
+  return may_campaign() && !awaits_disk
+             ? std::min(std::max(timer_start_, others_saved_at_) + timeout_, early_pre_vote_at_)
+             : Instant::never();
+}
+
+// The other members' disks are probably as slow as this one, unless it has hung.
+void Election::time_vote_write() {
+  const Instant now = state_.context.now;
+  if (!state_.is_vote_durable()) {
+    saving_since_ = std::min(saving_since_, now);
+  } else if (saving_since_ != Instant::never()) {
+    const Duration taken = now - std::exchange(saving_since_, Instant::never());
+    const bool is_slow = taken > state_.context.settings.election_timeout / 2 && taken < hung_write;
+    others_saved_at_ = is_slow ? now + std::min(taken * 2, others_save_within) : Instant();
+  }
 }
 
 void Election::on_leader_contact() {
   reset_timer();
+  others_saved_at_ = Instant();
   // GroupTable replays old heartbeats with their original time.
   if (state_.context.now >= disconnected_at_) {
     disconnected_at_ = early_pre_vote_at_ = Instant::never();
@@ -190,6 +209,7 @@ void Election::answer(MemberId candidate, std::uint64_t term, const VoteRequest&
 }
 
 Election::Result Election::finish_step() {
+  time_vote_write();
   if (unsent_vote_.value != 0 && state_.is_vote_durable()) {
     state_.send(std::exchange(unsent_vote_, {}), VoteReply{false, true, state_.marker.is_stale()});
   }

@@ -48,6 +48,7 @@ class Election {
 
  private:
   void draw_timeout();
+  void time_vote_write();
   void delay_early_pre_vote();
   void request_votes();
   std::size_t count_voters(const SortedSet<MemberId>& ballots) const;
@@ -55,6 +56,8 @@ class Election {
   RaftState& state_;
   Instant timer_start_;  // the last leader contact, granted vote or campaign
   Duration timeout_;
+  Instant saving_since_ = Instant::never();  // the term or vote is not durable
+  Instant others_saved_at_;                  // the timeout starts no earlier
   // Both are "never" unless the connection to this term's leader closed after the last contact.
   Instant disconnected_at_ = Instant::never();
   Instant early_pre_vote_at_ = Instant::never();

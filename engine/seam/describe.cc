@@ -131,6 +131,8 @@ std::string_view name_of(DiskStatus status) {
       return "no_space";
     case DiskStatus::not_found:
       return "not_found";
+    case DiskStatus::sync_lacks_space:
+      return "sync_lacks_space";
     case DiskStatus::failed:
       return "failed";
   }

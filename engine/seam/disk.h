@@ -73,10 +73,15 @@ struct DiskOp {
 
 enum class DiskStatus : std::uint8_t {
   done,
-  no_space,   // nothing can be said of what was written of it; the file may be written again
-  not_found,  // of a read or removal: there is no such file
-  failed,     // anything else; of a write or sync: final
+  no_space,          // nothing can be said of what was written of it; the file may be written again
+  not_found,         // of a read or removal: there is no such file
+  failed,            // anything else; of a write or sync: final
+  sync_lacks_space,  // as final as `failed`
 };
+
+constexpr bool is_final_error(DiskStatus status) {
+  return status == DiskStatus::failed || status == DiskStatus::sync_lacks_space;
+}
 
 struct DiskListing {
   struct File {

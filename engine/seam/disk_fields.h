@@ -9,7 +9,7 @@ namespace rubus {
 template <>
 inline constexpr unsigned enum_values<DiskFileKind> = 4;
 template <>
-inline constexpr unsigned enum_values<DiskStatus> = 4;
+inline constexpr unsigned enum_values<DiskStatus> = 5;
 
 template <class V, Of<DiskTicket> S>
 void fields(V& visit, S& value) {

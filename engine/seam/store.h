@@ -323,6 +323,7 @@ struct MessagesRead {
   LogId log;
   std::vector<StoredMessage> messages;  // ascending; none: there is none in the range
   std::uint64_t damaged = 0;            // sequence of the first that cannot be read; 0: all could
+  bool is_io_error = false;             // then that message may be intact
 };
 
 // The journal has grown: logs that changed since their checkpoint are to save another.

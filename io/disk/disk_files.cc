@@ -218,8 +218,8 @@ DiskStatus status_of(const DiskOp& op, int error, bool is_sync) {
     return DiskStatus::done;
   }
   // What a sync could not write the kernel has forgotten, for want of room as for any other reason.
-  if ((error == ENOSPC || error == EDQUOT) && !is_sync) {
-    return DiskStatus::no_space;
+  if (error == ENOSPC || error == EDQUOT) {
+    return is_sync ? DiskStatus::sync_lacks_space : DiskStatus::no_space;
   }
   if (error == ENOENT && (op.action == DiskAction::read || op.action == DiskAction::remove)) {
     return DiskStatus::not_found;

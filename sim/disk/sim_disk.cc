@@ -69,6 +69,9 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     const bool is_gone = is_mount_lost_ && op.action == DiskAction::probe;
     return fail(asked, is_gone ? DiskStatus::not_found : DiskStatus::failed);
   }
+  if (op.action == DiskAction::read && read_status_ != DiskStatus::done) {
+    return read_status_;
+  }
   if (const std::optional<DiskStatus> status = act_on_directory(op.action)) {
     return *status;
   }
@@ -88,7 +91,7 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     return DiskStatus::done;
   }
   if (op.action == DiskAction::create) {
-    if (used_bytes() + op.size > room_) {
+    if (used_bytes() + op.size > std::min(room_, quota_)) {
       return DiskStatus::no_space;
     }
     files_[op.file] = {};
@@ -119,6 +122,9 @@ DiskStatus SimDisk::write(const Asked& asked) {
   const std::uint64_t end = asked.op.offset + asked.bytes.size();
   if (end > file.size && used_bytes() + end - file.size > room_) {
     return DiskStatus::no_space;
+  }
+  if (end > file.size && used_bytes() + end - file.size > quota_) {
+    return DiskStatus::sync_lacks_space;
   }
   if (is_chunked_ && !asked.bytes.empty()) {
     add_chunk(file, asked);

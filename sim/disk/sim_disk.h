@@ -69,6 +69,10 @@ class SimDisk {
   std::uint64_t quarantined_bytes() const { return quarantined_bytes_; }
   void forget_failure() { failure_.reset(); }
   void set_room(std::uint64_t bytes) { room_ = bytes; }  // for all files together
+  // A limit that free space does not show, and that an append meets only at its sync.
+  void set_quota(std::uint64_t more_bytes) { quota_ = used_bytes() + more_bytes; }
+  // Reads end so, while all else works. `done` ends the fault.
+  void fail_reads(DiskStatus status) { read_status_ = status; }
   void fill() { room_ = used_bytes(); }
   void empty() { room_ = usual_room; }
   void flip_bit(DiskFile file, std::uint64_t bit);
@@ -138,6 +142,8 @@ class SimDisk {
   std::optional<std::pair<DiskAction, DiskStatus>> failure_;
   std::uint64_t well_before_failure_ = 0;  // operations
   std::uint64_t room_ = usual_room;
+  std::uint64_t quota_ = usual_room;
+  DiskStatus read_status_ = DiskStatus::done;
 };
 
 }  // namespace rubus

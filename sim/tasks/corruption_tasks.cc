@@ -84,6 +84,40 @@ void copy_past_a_corrupt_message(TaskWorld& world) {
   });
 }
 
+void fail_reads(TaskWorld& world, DiskStatus status) {
+  for (Node& node : world.nodes()) {
+    node.disk(0).fail_reads(status);
+  }
+}
+
+// A network volume takes writes, but for minutes cannot serve its old files.
+void wait_for_unreadable_messages(TaskWorld& world) {
+  world.create_stream("A", R"(,"retention":"workqueue")");
+  add_consumer(world, "C", R"("ack_policy":"explicit")");
+  store_fragile_messages(world, 20, 40'000);
+  fail_reads(world, one_in(world, 2) ? DiskStatus::failed : DiskStatus::not_found);
+  for (const Instant end = world.now() + seconds(150); world.now() < end; world.wait(seconds(5))) {
+    world.ask("$JS.API.CONSUMER.MSG.NEXT.A.C", R"({"batch":1,"expires":4000000000})");
+  }
+  fail_reads(world, DiskStatus::done);
+  world.end_faults();
+  require(number_in(world.api("STREAM.INFO.A"), "messages") == 23, "an I/O error deletes messages");
+  consume(world, "C", 23, true);
+}
+
+void replace_a_leader_that_cannot_read(TaskWorld& world) {
+  world.create_stream("A");
+  add_consumer(world, "C", R"("ack_policy":"explicit")");
+  store_fragile_messages(world, 20, 40'000);
+  SimDisk& disk = world.nodes()[world.leader_of("A")].disk(0);
+  disk.fail_reads(DiskStatus::failed);
+  const Instant start = world.now();
+  consume(world, "C", 23, true);
+  require(world.now() < start + seconds(25), "a consumer waits for the one disk that fails");
+  disk.fail_reads(DiskStatus::done);
+  world.end_faults();
+}
+
 // No replica can read the messages between the first and the last two.
 void get_past_corrupt_messages(TaskWorld& world) {
   const std::uint64_t lost = 1 + world.random().below(4);
@@ -238,6 +272,14 @@ std::vector<Task> corruption_tasks() {
   return {{.name = "copies/corrupt_origin",
            .play = copy_past_a_corrupt_message,
            .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "copies/unreadable",
+           .play = wait_for_unreadable_messages,
+           .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "copies/unreadable_leader",
+           .play = replace_a_leader_that_cannot_read,
+           .nodes = {3},
            .has_random_faults = false},
           {.name = "copies/corrupt_get",
            .play = get_past_corrupt_messages,

@@ -96,6 +96,53 @@ void stalled_disk(TaskWorld& world) {
   }
 }
 
+// Every disk needs longer for a vote than an election timeout lasts.
+void elect_on_slow_disks(TaskWorld& world) {
+  world.create_stream("S");
+  store_messages(world, "S.x", 1);
+  const Duration write_time = milliseconds(700 + draw(world, 600));
+  for (Node& node : world.nodes()) {
+    node.slow_disks(write_time, world.now() + seconds(60));
+  }
+  const std::uint32_t old = world.leader_of("S");
+  const auto term = [&] {
+    return number_in(world.monitor(world.nodes()[(old + 1) % 3], "/raftz?acc=$G"), "term");
+  };
+  const std::uint64_t old_term = term();
+  if (one_in(world, 2)) {
+    world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S", "");
+  } else {
+    world.inject({FaultKind::crash, {old}, {}, 50'000'000, 0});
+  }
+  world.wait(seconds(1));
+  world.subscribe("ack");
+  world.eventually(seconds(60), "no leader is elected", [&] {
+    world.send({"S.x", "ack", "", "x"});
+    world.wait(milliseconds(500));
+    return std::ranges::any_of(world.take_received(), [](const Frame& ack) {
+      return number_in(ack.payload(), "seq") != 0;
+    });
+  });
+  const std::uint64_t terms = term() - old_term;
+  require(terms >= 1 && terms <= 3, "an election takes " + number_text(terms) + " terms");
+  world.end_faults();
+}
+
+// NFS shows a quota neither in the free space nor at a write, but at the next fsync.
+void reach_a_hidden_quota(TaskWorld& world) {
+  world.create_stream("S");
+  store_messages(world, "S.x", 1);
+  world.wait(seconds(5));  // for the reserve
+  for (Node& node : world.nodes()) {
+    node.disk(0).set_quota(3'000'000);
+  }
+  world.eventually(seconds(120), "a full volume refuses nothing", [&] {
+    return world.publish(std::vector<Publish>(20, {"S.x", 5000})).refused > 0;
+  });
+  world.api("STREAM.PURGE.S");
+  store_messages(world, "S.x", 10);
+}
+
 // The consumer reads much faster than the other servers' disks write.
 void deliver_into_a_slow_stream(TaskWorld& world) {
   constexpr std::uint64_t count = 12'000;
@@ -288,6 +335,7 @@ std::vector<Task> flush_tasks() {
       {.name = "flushes/four_clients", .play = four_clients, .nodes = {3}},
       {.name = "flushes/lone_publisher", .play = lone_publisher, .nodes = {3}},
       {.name = "flushes/stalled_disk", .play = stalled_disk, .nodes = {3}},
+      {.name = "flushes/slow_votes", .play = elect_on_slow_disks, .nodes = {3}},
       {.name = "flushes/short_lifetime", .play = lifetime_ends_before_commit, .nodes = {1}},
       {.name = "flushes/steady_purges", .play = copy_behind_steady_purges, .nodes = {1, 3}},
       {.name = "flushes/async_pull", .play = pull_after_async_writes, .nodes = {1}},
@@ -304,6 +352,12 @@ std::vector<Task> flush_tasks() {
       scenario.knobs.append_only = 0;
     };
   }
+  tasks.push_back({.name = "flushes/hidden_quota",
+                   .play = reach_a_hidden_quota,
+                   .nodes = {1, 3},
+                   .store_mib = 16,
+                   .has_random_faults = false,
+                   .configure = [](Scenario& scenario) { scenario.knobs.append_only = 1; }});
   tasks.push_back({.name = "flushes/into_a_stream",
                    .play = deliver_into_a_slow_stream,
                    .nodes = {3},

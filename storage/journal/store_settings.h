@@ -27,6 +27,7 @@ struct StoreSettings {
   std::uint64_t max_file_bytes = 0;  // max_file_store at the start; 0: no limit
   // A start reports so many bytes of deferrable parts, and only lists those of further logs.
   std::uint64_t eager_index_bytes = ~std::uint64_t{0};
+  bool starts_full = false;  // the last store ran out of space, whatever the file system reports
   bool verifies_deferred_parts = false;  // a start reads them all the same, to find corruption
   std::uint64_t compaction_work = ~std::uint64_t{0};    // per step; see WorkBudget
   std::uint64_t backlog_bytes_max = ~std::uint64_t{0};  // see BacklogChanged

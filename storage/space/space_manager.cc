@@ -19,6 +19,8 @@ constexpr std::uint64_t margins_per_disk = 32;  // at least
 constexpr Duration measure_interval = seconds(1);
 // SeaweedFS caches its answer for 20 s, and its master learns sizes every 5 s.
 constexpr Duration network_staleness = seconds(30);
+// The reserve would fit again at once, and the next flush would fail like the last.
+constexpr Duration hidden_limit_wait = seconds(10);
 constexpr Duration checkpoint_wait = seconds(5);
 constexpr Duration urgent_checkpoint_wait = milliseconds(500);
 constexpr std::uint64_t delay_max_ms = 750;
@@ -85,7 +87,10 @@ bool SpaceManager::on(const DiskDone& done, Instant now) {
     if (has_report) {
       reserve_.adopt(done.report->listing);
       // Recovery writes, too.
-      must_release_ = done.report->listing.free_bytes < settings_.segment_bytes / 2;
+      must_release_ =
+          settings_.starts_full || done.report->listing.free_bytes < settings_.segment_bytes / 2;
+      has_run_out_ = settings_.starts_full;
+      refill_at_ = has_run_out_ ? now + hidden_limit_wait : refill_at_;
     }
     return false;
   }

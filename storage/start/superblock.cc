@@ -214,7 +214,7 @@ bool SuperblockPair::on(const DiskDone& done, Journal& journal, Ledger& ledger,
     write_bytes();
   } else if (done.status == DiskStatus::done) {
     ++generation_;
-  } else if (done.status == DiskStatus::failed) {
+  } else if (is_final_error(done.status)) {
     journal.fail(file, "cannot be written", done, events);
   } else {  // no room, also for the file itself
     exists_[file.number] = done.status == DiskStatus::no_space && exists_[file.number];

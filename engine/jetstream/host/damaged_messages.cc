@@ -35,15 +35,25 @@ void DamagedMessages::tell(std::uint64_t sequence, std::string_view what, bool i
                 number_text(sequence) + " " + std::string(what));
 }
 
+void DamagedMessages::set_unreadable(std::uint64_t sequence, bool is_io_error) {
+  unreadable_.remove(0, std::max<std::uint64_t>(stream_.messages().first(), 1) - 1);
+  if (is_io_error) {
+    unreadable_.add(sequence, sequence);
+  } else {
+    unreadable_.remove(sequence, sequence);
+  }
+}
+
 void DamagedMessages::note(std::uint64_t sequence) {
   if (lost_.has(sequence)) {
     return;
   }
-  if (!is_kept_elsewhere()) {
+  if (is_kept_elsewhere()) {
+    log_.request_repair(sequence);
+  } else if (!unreadable_.has(sequence)) {
     add_lost(sequence, "is corrupt on disk and will not be delivered; check the disk");
     return;
   }
-  log_.request_repair(sequence);
   if (known_.contains(sequence)) {
     return;
   }
@@ -58,7 +68,12 @@ void DamagedMessages::note(std::uint64_t sequence) {
                   "has are deleted");
   }
   known_[sequence].again_at = step_.now + patience;
-  tell(sequence, "is corrupt on disk; requesting it from another replica", false);
+  const std::string fault = unreadable_.has(sequence) ? "cannot be read" : "is corrupt on disk";
+  tell(sequence,
+       fault + (is_kept_elsewhere()
+                    ? "; requesting it from another replica"
+                    : "; its consumers wait until the volume works or the message is deleted"),
+       false);
 }
 
 void DamagedMessages::add_lost(std::uint64_t sequence, std::string_view report) {
@@ -70,12 +85,13 @@ void DamagedMessages::add_lost(std::uint64_t sequence, std::string_view report) 
 
 void DamagedMessages::on_mended(std::uint64_t sequence) {
   lost_.remove(sequence, sequence);
+  unreadable_.remove(sequence, sequence);
   known_.erase(sequence);
   tell(sequence, "was repaired from another replica", true);
 }
 
 void DamagedMessages::on_lost(std::uint64_t sequence) {
-  if (!lost_.has(sequence)) {
+  if (!lost_.has(sequence) && !unreadable_.has(sequence)) {
     add_lost(sequence, "is corrupt on every replica and will not be delivered; check the disks");
   }
 }
@@ -88,7 +104,8 @@ std::optional<Instant> DamagedMessages::wait_for(std::uint64_t sequence, bool le
   Damaged& one = known_[sequence];
   // Who cannot be asked may have it: leadership goes there, but not round and round.
   if (step_.now >= one.again_at && leads) {
-    const bool is_leaving = !sends_snapshot(log_.group()) && log_.request_transfer();
+    const bool is_leaving =
+        is_kept_elsewhere() && !sends_snapshot(log_.group()) && log_.request_transfer();
     one.wait = is_leaving ? std::max(leaders_apart, one.wait * 2) : patience;
     one.again_at = step_.now + one.wait;
   }

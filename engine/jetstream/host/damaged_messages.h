@@ -3,7 +3,8 @@
 //
 // Where other servers keep the stream, too, they are asked (MessageRepair), and until one has
 // answered nobody may act as if the message were gone. On a server alone, and when it is damaged on
-// all, it is named in the log and keeps nobody waiting.
+// all, it is named in the log and keeps nobody waiting. An I/O error proves no damage, so a message
+// is never given up because of one.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +28,8 @@ class DamagedMessages {
                   const StreamLog& log)
       : step_(step), account_(account), stream_(stream), log_(log) {}
 
+  // Why the last read of it has failed.
+  void set_unreadable(std::uint64_t sequence, bool is_io_error);
   void note(std::uint64_t sequence);
   // Another server has brought it.
   void on_mended(std::uint64_t sequence);
@@ -53,6 +56,7 @@ class DamagedMessages {
   SortedMap<std::uint64_t, Damaged> known_;  // by sequence, until repaired or lost
   // On all replicas. A search passes any number of them, so the limit is a bit per stored message.
   SequenceSet lost_;
+  SequenceSet unreadable_;  // here, because of an I/O error
 };
 
 }  // namespace rubus

@@ -124,7 +124,7 @@ bool MessageRepair::on_question(MemberId from, std::string_view text) {
                   if (!read.messages.empty()) {
                     send(from, NodeFrame::message_answer,
                          {sequence, group, read.messages.front().bytes.view()});
-                  } else if (read.damaged == sequence) {
+                  } else if (read.damaged == sequence && !read.is_io_error) {
                     send(from, NodeFrame::message_answer, {sequence, group, {}});
                   }
                 });
