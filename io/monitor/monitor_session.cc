@@ -29,6 +29,16 @@ using Response = http::response<http::string_body>;
 using PlainStream = beast::tcp_stream;
 using SecureStream = asio::ssl::stream<beast::tcp_stream>;
 
+// A proxy may send a whole URL, whose host then replaces the header (RFC 9112, 3.2.2).
+MonitorRequest in_origin_form(MonitorRequest request) {
+  if (request.target.starts_with("http://") || request.target.starts_with("https://")) {
+    const std::string_view rest = request.target.substr(request.target.find("//") + 2);
+    request.host = rest.substr(0, rest.find('/'));
+    request.target = rest.size() > request.host.size() ? rest.substr(request.host.size()) : "/";
+  }
+  return request;
+}
+
 std::string http_date() {
   const std::time_t now = std::time(nullptr);
   std::tm parts{};
@@ -114,9 +124,14 @@ class HttpSession final : public MonitorSession {
       const auto& request = parser_->get();
       const std::string_view site = request["Sec-Fetch-Site"];
       const bool is_link = request["Sec-Fetch-Dest"] == "document";
-      owner_.on_request(self(),
-                        {request.target(), request["Host"],
-                         !request["Origin"].empty() || (site.ends_with("-site") && !is_link)});
+      if (request.method() == http::verb::options && request.target() == "*") {
+        send({200, "text/plain; charset=utf-8", {}, false, {}}, request.version(),
+             request.keep_alive(), false);
+        return;
+      }
+      owner_.on_request(self(), in_origin_form({request.target(), request["Host"],
+                                                !request["Origin"].empty() ||
+                                                    (site.ends_with("-site") && !is_link)}));
     } else if (const unsigned status = refusal_status(problem); status != 0) {
       is_refused_ = true;
       const std::string reason(http::obsolete_reason(http::int_to_status(status)));

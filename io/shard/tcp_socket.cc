@@ -62,8 +62,11 @@ void TcpSocket::on_events(std::uint32_t events) {
 
 std::string TcpSocket::peer_text() const {
   boost::asio::ip::tcp::endpoint peer;
-  auto size = static_cast<socklen_t>(peer.capacity());
-  if (::getpeername(descriptor_, peer.data(), &size) != 0) {
+  // Unlike getpeername(), this works after a reset, but it refuses a size above the address's.
+  const auto read_address = [&](socklen_t size) {
+    return ::getsockopt(descriptor_, SOL_SOCKET, SO_PEERNAME, peer.data(), &size) == 0;
+  };
+  if (!read_address(sizeof(sockaddr_in6)) && !read_address(sizeof(sockaddr_in))) {
     return {};
   }
   boost::asio::ip::address address = peer.address();

@@ -7,6 +7,7 @@ Usage: tls_test.py [--server PATH] [TEST]...
 import json
 import os
 import signal
+import socket
 import ssl
 
 import certificates
@@ -140,6 +141,15 @@ class Tls(ProcessCase):
         good = self.open(server)
         self.info(good)
         self.assert_serves(self.secure(good, self.context(with_certificate=True)))
+
+    def test_a_probe_that_has_closed_is_logged_with_its_address(self):
+        server, _ = self.start_with(self.verifying())
+        server.signal(signal.SIGSTOP)
+        with socket.create_connection(("127.0.0.1", server.port)) as probe:
+            probe.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            port = probe.getsockname()[1]
+        server.signal(signal.SIGCONT)
+        server.wait_for(f"127.0.0.1:{port} .*TLS handshake error")
 
     def test_a_certificate_is_mapped_to_its_user(self):
         server, _ = self.start_with(

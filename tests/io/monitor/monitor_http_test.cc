@@ -96,6 +96,13 @@ TEST_F(MonitorHttpTest, unknown_paths_get_the_familiar_404) {
       << "paths are case-sensitive";
 }
 
+TEST_F(MonitorHttpTest, the_health_checks_of_proxies_are_answered) {
+  start("");
+  EXPECT_NE(ask("GET http://pod:8222/healthz HTTP/1.1\r\n\r\n", "}").find("\"/healthz\""),
+            std::string::npos);
+  EXPECT_TRUE(ask("OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n", "\r\n\r\n").starts_with("HTTP/1.1 200"));
+}
+
 TEST_F(MonitorHttpTest, doubled_slashes_are_tolerated) {
   start("");
   EXPECT_NE(ask("GET //healthz HTTP/1.1\r\nHost: x\r\n\r\n", "}").find("\"/healthz\""),
