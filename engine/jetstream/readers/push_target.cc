@@ -106,7 +106,9 @@ bool PushTarget::on_flow_reply(std::string_view subject) {
   }
   flow_.reply.clear();
   // A larger window would only lengthen the queue of a slow link, which others share.
-  if (!acks_by_flow_control() || context_.step.now < flow_.requested_at + seconds(2)) {
+  const Duration waited = context_.step.now - flow_.requested_at;
+  flow_.quickest_reply = std::min(flow_.quickest_reply, waited);
+  if (!acks_by_flow_control() || waited < flow_.quickest_reply + seconds(2)) {
     flow_.window = std::min(flow_.window * 2, window_max);
   }
   flow_.sent -= std::min(flow_.sent, flow_.requested);

@@ -57,6 +57,7 @@ class PushTarget {
     std::uint64_t sent = 0;       // bytes that no reply has confirmed
     std::uint64_t requested = 0;  // those of them sent before the request
     Instant requested_at;
+    Duration quickest_reply = seconds(3600);
     std::string reply;                      // subject of the outstanding request, or empty
     Instant request_at = Instant::never();  // for acknowledgements, if no heartbeat comes first
   };

@@ -189,6 +189,22 @@ TEST_F(LeafCredit, a_publisher_waits_for_a_slow_site_but_not_for_a_dead_one) {
   EXPECT_LT(send_until_paused(publisher, bulk("PUB", "far.a", 1), 60), 45);
 }
 
+TEST_F(LeafCredit, a_flood_does_not_end_the_connection_of_a_paused_site) {
+  join(true);
+  shard.send(leaf, "INFO {\"rubus_paths\":true}\r\nLS+ far.>\r\n");
+  const int publisher = shard.connect();
+  shard.send(publisher, bulk("PUB", "far.a", 5));
+  shard.send(leaf, control("STREAM", 1, "far.>"));
+  for (int second = 0; second < 7; ++second) {
+    shard.advance(seconds(1));
+  }
+  shard.stop_reading(leaf);
+  EXPECT_LT(send_until_paused(publisher, bulk("PUB", "far.a", 10), 300), 300);
+  shard.advance(milliseconds(500));  // longer than the stall of a fast producer
+  EXPECT_TRUE(shard.is_paused(publisher));
+  EXPECT_FALSE(shard.is_closed(leaf));
+}
+
 TEST_F(LeafCredit, a_hub_pings_only_while_the_leaf_nodes_pings_wait_behind_a_backlog) {
   join(true);
   shard.send(leaf, "INFO {\"rubus_paths\":true}\r\n");

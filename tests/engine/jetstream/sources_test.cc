@@ -137,19 +137,22 @@ TEST_F(Sources, an_idle_source_waits_for_three_heartbeats) {
 // A link that fails before the reply would otherwise carry the same messages again and again.
 TEST_F(Sources, a_work_queue_asks_for_its_first_acknowledgement_early) {
   stage->add_stream("S", R"(,"retention":"workqueue")");
-  for (int count = 0; count < 40; ++count) {
+  for (int count = 0; count < 100; ++count) {
     stage->ask("S.a", std::string(10'000, 'x'));
   }
   add_consumer(R"("ack_policy":"flow_control","deliver_subject":"to","idle_heartbeat":5000000000)");
   std::string sent = stage->send("SUB to 2\r\n");
   sent += stage.wait(seconds(1));
-  const std::size_t request = sent.find("$JS.FC.");
-  ASSERT_LT(request, 80'000U);
-  stage.wait(seconds(2));  // too late to widen the window
-  sent += stage->send("PUB " + sent.substr(request, 15) + " 0\r\n\r\n");
-  sent += stage.wait(seconds(1));
-  EXPECT_GT(sent.size(), 190'000U);
-  EXPECT_LT(sent.size(), 230'000U);
+  ASSERT_LT(sent.find("$JS.FC."), 80'000U);
+  const auto reply_after = [&](Duration delay) {
+    const std::string subject = sent.substr(sent.rfind("$JS.FC."), 15);
+    stage.wait(delay);
+    sent = stage->send("PUB " + subject + " 0\r\n\r\n");
+    sent += stage.wait(seconds(1));
+    return sent.size();
+  };
+  EXPECT_GT(reply_after(seconds(2)), 150'000U);  // a long round trip does not keep the window small
+  EXPECT_LT(reply_after(seconds(5)), 200'000U);  // a growing one does
 }
 
 TEST_F(Sources, the_consumer_of_a_mirror_is_not_counted) {
