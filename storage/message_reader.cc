@@ -35,6 +35,8 @@ bool MessageReader::on(const DiskDone& done, Ledger& ledger, std::vector<StoreEv
     waiting.fetched.has_failed = done.status != DiskStatus::done;
     if (!waiting.fetched.has_failed) {
       waiting.fetched.bytes = done.bytes;
+    } else if (waiting.wish.first != waiting.wish.last && !std::exchange(waiting.probes, true)) {
+      waiting.fetched = {{}, 0, {}};
     }
     const Log* const log = ledger.find(waiting.wish.log.value);
     if (log == nullptr) {
@@ -60,7 +62,8 @@ void MessageReader::go_on(Waiting& waiting, const Log& log, std::vector<StoreEve
       answer.event.damaged = wish.first;  // wanted, and nowhere
       break;
     }
-    if (wish.first == wish.last && answer.event.messages.empty() && probe(waiting, run, events)) {
+    if ((wish.first == wish.last || waiting.probes) && answer.event.messages.empty() &&
+        probe(waiting, run, events)) {
       return;
     }
     const Place place = run->second.place;

@@ -43,6 +43,7 @@ class MessageReader {
     ReadMessages wish;
     Fetched fetched;
     std::uint32_t probe_spread;  // when the request arrived
+    bool probes = false;         // the range has failed, but its first message may be readable
   };
 
   void go_on(Waiting& waiting, const Log& log, std::vector<StoreEvent>& events);

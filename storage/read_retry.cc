@@ -8,6 +8,7 @@ namespace {
 
 constexpr Duration retry_delay = milliseconds(500);
 constexpr Duration retry_time = seconds(30);
+constexpr std::size_t hopeless_max = 64;
 
 }  // namespace
 
@@ -17,6 +18,14 @@ void ReadRetry::track(const DiskOp& op) {
   }
 }
 
+// Readers ask for a bad sector again and again, and a held read uses capacity that others need.
+bool ReadRetry::has_failed_before(const DiskOp& op) const {
+  return std::ranges::any_of(hopeless_, [&op](const DiskOp& earlier) {
+    return earlier.file == op.file && earlier.offset < op.offset + op.size &&
+           op.offset < earlier.offset + earlier.size;
+  });
+}
+
 ReadRetry::Verdict ReadRetry::on(const DiskDone& done, Instant now) {
   const auto found = reads_.find(done.ticket);
   if (found == reads_.end()) {
@@ -24,10 +33,16 @@ ReadRetry::Verdict ReadRetry::on(const DiskDone& done, Instant now) {
   }
   Read& read = found->second;
   read.failing_since = std::min(read.failing_since, now);
-  if (done.status == DiskStatus::failed && now - read.failing_since < retry_time) {
-    read.is_held = true;
-    due_at_ = std::min(due_at_, now + retry_delay);
-    return Verdict::held;
+  if (done.status == DiskStatus::failed && !has_failed_before(read.op)) {
+    if (now - read.failing_since < retry_time) {
+      read.is_held = true;
+      due_at_ = std::min(due_at_, now + retry_delay);
+      return Verdict::held;
+    }
+    if (hopeless_.size() == hopeless_max) {
+      hopeless_.erase(hopeless_.begin());
+    }
+    hopeless_.push_back(read.op);
   }
   reads_.erase(found);
   return Verdict::final;

@@ -34,6 +34,9 @@ class ReadRetry {
     bool is_held = false;
   };
 
+  bool has_failed_before(const DiskOp& op) const;
+
+  std::vector<DiskOp> hopeless_;       // the last reads that have failed for the whole time
   SortedMap<DiskTicket, Read> reads_;  // pending or held
   Instant due_at_ = Instant::never();
 };

@@ -69,7 +69,9 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     const bool is_gone = is_mount_lost_ && op.action == DiskAction::probe;
     return fail(asked, is_gone ? DiskStatus::not_found : DiskStatus::failed);
   }
-  if (op.action == DiskAction::read && read_status_ != DiskStatus::done) {
+  if (op.action == DiskAction::read && read_status_ != DiskStatus::done &&
+      files_.contains(op.file) &&
+      read(op.file, op.offset, op.size).find(unreadable_text_) != std::string::npos) {
     return read_status_;
   }
   if (const std::optional<DiskStatus> status = act_on_directory(op.action)) {

@@ -71,8 +71,11 @@ class SimDisk {
   void set_room(std::uint64_t bytes) { room_ = bytes; }  // for all files together
   // A limit that free space does not show, and that an append meets only at its sync.
   void set_quota(std::uint64_t more_bytes) { quota_ = used_bytes() + more_bytes; }
-  // Reads end so, while all else works. `done` ends the fault.
-  void fail_reads(DiskStatus status) { read_status_ = status; }
+  // Reads that would bring this text end so, while all else works. `done` ends the fault.
+  void fail_reads(DiskStatus status, std::string_view text = {}) {
+    read_status_ = status;
+    unreadable_text_ = text;
+  }
   void fill() { room_ = used_bytes(); }
   void empty() { room_ = usual_room; }
   void flip_bit(DiskFile file, std::uint64_t bit);
@@ -144,6 +147,7 @@ class SimDisk {
   std::uint64_t room_ = usual_room;
   std::uint64_t quota_ = usual_room;
   DiskStatus read_status_ = DiskStatus::done;
+  std::string unreadable_text_;
 };
 
 }  // namespace rubus

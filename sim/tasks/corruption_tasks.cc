@@ -105,6 +105,25 @@ void wait_for_unreadable_messages(TaskWorld& world) {
   consume(world, "C", 23, true);
 }
 
+// A single replica moves to another server while its disk withholds one message.
+void move_with_an_unreadable_message(TaskWorld& world) {
+  world.api("STREAM.CREATE.A", R"({"name":"A","subjects":["A.>"]})");
+  store_fragile_messages(world, 1, 40'000);
+  const std::uint32_t origin = world.leader_of("A");
+  SimDisk& disk = world.nodes()[origin].disk(0);
+  disk.fail_reads(one_in(world, 2) ? DiskStatus::failed : DiskStatus::not_found, fragile_payload);
+  world.api("ACCOUNT.STREAM.MOVE.$G.A", R"({"server":"node)" + number_text(origin) + R"("})",
+            TaskWorld::operator_client);
+  world.wait(seconds(90));
+  disk.fail_reads(DiskStatus::done);
+  world.eventually(seconds(60), "the move does not end", [&] {
+    return world.leader_of("A") != origin &&
+           !mentions(world.api("STREAM.INFO.A"), R"("replicas":[)");
+  });
+  add_consumer(world, "C", R"("ack_policy":"none")");
+  consume(world, "C", 4, false);
+}
+
 void replace_a_leader_that_cannot_read(TaskWorld& world) {
   world.create_stream("A");
   add_consumer(world, "C", R"("ack_policy":"explicit")");
@@ -276,6 +295,10 @@ std::vector<Task> corruption_tasks() {
           {.name = "copies/unreadable",
            .play = wait_for_unreadable_messages,
            .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "copies/unreadable_move",
+           .play = move_with_an_unreadable_message,
+           .nodes = {3},
            .has_random_faults = false},
           {.name = "copies/unreadable_leader",
            .play = replace_a_leader_that_cannot_read,

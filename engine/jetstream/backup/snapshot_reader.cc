@@ -176,6 +176,8 @@ void SnapshotReader::write_messages(StreamHost& host, const MessagesRead& read) 
 void SnapshotReader::on_corrupt(StreamHost& host, std::uint64_t sequence) {
   if (!host.stream().messages().has(sequence) || host.replica().give_up(sequence)) {
     error_ = "message " + number_text(sequence) + " is corrupt; delete it to back up the rest";
+  } else if (host.replica().damaged().is_out_of_reach(sequence)) {
+    error_ = "message " + number_text(sequence) + " cannot be read; check the volume";
   }
   reads_->next = sequence;
   retry_at_ = context_.step.now + milliseconds(100);

@@ -44,6 +44,13 @@ void DamagedMessages::set_unreadable(std::uint64_t sequence, bool is_io_error) {
   }
 }
 
+bool DamagedMessages::is_out_of_reach(std::uint64_t sequence) const {
+  const auto found = known_.find(sequence);
+  return is_unreadable(sequence) &&
+         (!is_kept_elsewhere() ||
+          (found != known_.end() && step_.now >= found->second.since + leaders_apart));
+}
+
 void DamagedMessages::note(std::uint64_t sequence) {
   if (lost_.has(sequence)) {
     return;
@@ -67,7 +74,7 @@ void DamagedMessages::note(std::uint64_t sequence) {
                   " on; readers wait until every replica has answered, and messages that none "
                   "has are deleted");
   }
-  known_[sequence].again_at = step_.now + patience;
+  known_[sequence] = {step_.now + patience, {}, step_.now};
   const std::string fault = unreadable_.has(sequence) ? "cannot be read" : "is corrupt on disk";
   tell(sequence,
        fault + (is_kept_elsewhere()
@@ -91,7 +98,7 @@ void DamagedMessages::on_mended(std::uint64_t sequence) {
 }
 
 void DamagedMessages::on_lost(std::uint64_t sequence) {
-  if (!lost_.has(sequence) && !unreadable_.has(sequence)) {
+  if (!lost_.has(sequence)) {
     add_lost(sequence, "is corrupt on every replica and will not be delivered; check the disks");
   }
 }

@@ -30,6 +30,11 @@ class DamagedMessages {
 
   // Why the last read of it has failed.
   void set_unreadable(std::uint64_t sequence, bool is_io_error);
+  bool is_unreadable(std::uint64_t sequence) const { return unreadable_.has(sequence); }
+  // Unreadable, and no other replica has supplied it in the usual time. A reader that holds up
+  // other work should then postpone or refuse its own.
+  bool is_out_of_reach(std::uint64_t sequence) const;
+  bool is_kept_elsewhere() const;
   void note(std::uint64_t sequence);
   // Another server has brought it.
   void on_mended(std::uint64_t sequence);
@@ -43,10 +48,10 @@ class DamagedMessages {
   struct Damaged {
     Instant again_at;  // others are asked to lead because of it
     Duration wait;
+    Instant since;
   };
 
   void add_lost(std::uint64_t sequence, std::string_view report);
-  bool is_kept_elsewhere() const;
   void tell(std::uint64_t sequence, std::string_view what, bool is_good) const;
 
   StepContext& step_;

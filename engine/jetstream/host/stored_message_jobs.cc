@@ -38,7 +38,12 @@ void StoredMessageJobs::run() {
     retry_at_ = context_.step.now + seconds(1);  // the last read wakes the host
     return;
   }
-  const bool is_done = stream_.config().allow_counters ? load_counters() : run_schedules();
+  const Read counter = stream_.config().allow_counters ? load_counter() : Read::ready;
+  if (counter == Read::out_of_reach) {
+    retry_at_ = context_.step.now + seconds(1);
+    return;
+  }
+  const bool is_done = stream_.config().allow_counters ? counter != Read::waiting : run_schedules();
   retry_at_ = is_done ? Instant() : context_.step.now + poll_interval;
   if (is_done) {
     reads_.reset();
@@ -61,7 +66,7 @@ StoredMessageJobs::Read StoredMessageJobs::read(std::uint64_t sequence, MessageV
       return Read::lost;
     }
     reads_->done.erase(found);  // another replica may supply it
-    return Read::waiting;
+    return replica_.damaged().is_out_of_reach(sequence) ? Read::out_of_reach : Read::waiting;
   }
   if (!messages.has(sequence)) {
     return Read::lost;
@@ -83,20 +88,19 @@ StoredMessageJobs::Read StoredMessageJobs::read(std::uint64_t sequence, MessageV
   return Read::waiting;
 }
 
-// False if it has to be called again with the same reads.
-bool StoredMessageJobs::load_counters() {
+StoredMessageJobs::Read StoredMessageJobs::load_counter() {
   if (stream_.counters().unloaded().empty()) {
-    return true;
+    return Read::ready;
   }
   const std::uint64_t sequence = *stream_.counters().unloaded().begin();
   MessageView message;
   const Read result = read(sequence, message);
-  if (result == Read::waiting) {
-    return false;
+  if (result == Read::waiting || result == Read::out_of_reach) {
+    return result;
   }
   stream_.counters().load(sequence, result == Read::ready ? Counter::of(message) : Counter{{}, {}});
   replica_.go_on();
-  return true;
+  return result;
 }
 
 StoredMessageJobs::Read StoredMessageJobs::read_schedule(std::uint64_t sequence,
@@ -143,6 +147,8 @@ bool StoredMessageJobs::run_schedules() {
     is_waiting = is_waiting || result == Read::waiting || found.is_loading || !admission_.is_open();
     if (result == Read::lost) {
       stream_.schedules().erase(sequence);
+    } else if (result == Read::out_of_reach) {
+      stream_.schedules().set(sequence, context_.step.wall + refusal_retry);
     } else if (!is_waiting && stream_.schedules().due(sequence).has_value()) {
       if (!postpone(sequence, schedule, found.zone) &&
           !skip_restored(sequence, schedule, *found.zone)) {

@@ -32,10 +32,10 @@ class StoredMessageJobs {
     SortedMap<std::uint64_t, std::uint64_t> contents;  // the source message of each schedule
     std::uint64_t bytes = 0;
   };
-  enum class Read : std::uint8_t { waiting, ready, lost };
+  enum class Read : std::uint8_t { waiting, ready, lost, out_of_reach };
 
   Read read(std::uint64_t sequence, MessageView& message);
-  bool load_counters();
+  Read load_counter();
   bool run_schedules();
   Read read_schedule(std::uint64_t sequence, MessageView& schedule, MessageView& content);
   bool postpone(std::uint64_t sequence, const MessageView& schedule, const TimeZone* zone);

@@ -168,7 +168,8 @@ void MessageRepair::note_damaged_there(MemberId from, GroupId group, std::uint64
       without.insert(from).second) {
     found->second.ask_at = context_.step.now;  // the next member need not wait for its turn
   }
-  if (std::all_of(others.begin(), others.end(),
+  if (!home.replica().damaged().is_unreadable(sequence) &&
+      std::all_of(others.begin(), others.end(),
                   [&without](MemberId each) { return without.contains(each); })) {
     wanted_.erase(found);  // or a few lost messages would hold up the repair of all others
     home.replica().damaged().on_lost(sequence);

@@ -270,8 +270,12 @@ bool SnapshotDesk::request_repair(GroupId group, Sending& sending, std::uint64_t
   if (home == nullptr || !home->stream().messages().has(sequence)) {
     return false;
   }
-  if (!home->replica().damaged().wait_for(sequence, false).has_value()) {
+  DamagedMessages& damaged = home->replica().damaged();
+  if (!damaged.wait_for(sequence, false).has_value()) {
     return false;  // no replica has it
+  }
+  if (!damaged.is_kept_elsewhere() && damaged.is_unreadable(sequence)) {
+    return true;  // a move would delete the only copy
   }
   if (std::exchange(sending.corrupt, sequence) != sequence) {
     sending.corrupt_until = context_.step.now + repair_patience;

@@ -1,5 +1,6 @@
 // What a new MQTT subscriber gets while the retained messages change.
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -65,6 +66,38 @@ void list_retained_messages(TaskWorld& world) {
   sensor.disconnect();
 }
 
+// The disk withholds one retained message, for which many sessions have a queued copy too.
+void list_past_a_bad_sector(TaskWorld& world) {
+  std::vector<std::unique_ptr<MqttDevice>> lamps;
+  for (int number = 0; number < 20; ++number) {
+    lamps.push_back(std::make_unique<MqttDevice>(
+        world, MqttSettings{.id = "lamp" + number_text(number), .filter = "home/+/fragile"}));
+    lamps.back()->subscribe();
+    lamps.back()->leave();
+  }
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  sensor.report("home/hall/fragile", 1, 1);
+  retain_long_topics(sensor, 600);  // until there is a checkpoint
+  sensor.report("home/last", 7, 1);
+  sensor.leave();
+  world.wait(seconds(15));
+  world.restart_all();
+  world.end_faults();
+  SimDisk& disk = world.nodes()[0].disk(0);
+  disk.fail_reads(DiskStatus::not_found, "hall.fragile");
+  for (const auto& lamp : lamps) {
+    lamp->connect();
+  }
+  const auto values = read_retained(world);
+  require(values.contains("home/last") && !values.contains("home/hall/fragile"),
+          "an unreadable message holds up other topics");
+  disk.fail_reads(DiskStatus::done);
+  for (const auto& lamp : lamps) {
+    lamp->listen_for(1);
+    lamp->disconnect();
+  }
+}
+
 // Panels subscribe while a sensor keeps replacing its retained value. None sees it go back.
 void subscribe_during_updates(TaskWorld& world) {
   MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
@@ -128,6 +161,7 @@ std::vector<Task> mqtt_listing_tasks() {
       {.name = "features/mqtt_retained_listing", .play = list_retained_messages},
       {.name = "features/mqtt_retained_updates", .play = subscribe_during_updates},
       {.name = "features/mqtt_first_subscriber", .play = subscribe_between_values},
+      {.name = "features/mqtt_bad_sector", .play = list_past_a_bad_sector, .nodes = {1}},
       {.name = "features/mqtt_listing_election", .play = elect_during_a_listing, .nodes = {3}},
   };
   for (Task& task : tasks) {

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::uint64_t credit_bytes = std::uint64_t{256} << 10U;
 constexpr std::size_t loaders_max = 16;
+constexpr Duration withheld_retry = seconds(2);
 // Sending commits once per this many items. After an election as many count as sent, wrongly.
 constexpr std::uint64_t send_limit_step = 512;
 // Retained messages enter the queue of a persistent session only while it is shorter than this.
@@ -183,6 +184,11 @@ std::vector<std::uint64_t> Feed::wanted() const {
   return sequences;
 }
 
+bool Feed::waits_for(std::uint64_t sequence) const {
+  const QueueItem* const item = may_send_item() ? session_.find_item(next_) : nullptr;
+  return item != nullptr && item->sequence == sequence;
+}
+
 Feed::Lookup Feed::look_up(std::uint64_t sequence, const RecordLoader* loader,
                            StateMessage& message) const {
   if (!log_.host.stream().messages().has(sequence)) {
@@ -319,7 +325,9 @@ bool Feed::send_found(const RecordLoader* loader) {
   for (; !found.empty() && may_send_retained(); found.pop_front()) {
     StateMessage message;
     lookup = look_up(found.front(), loader, message);
-    if (lookup == Lookup::not_loaded) {
+    if (lookup == Lookup::not_loaded && loader != nullptr && loader->withheld() == found.front()) {
+      lookup = Lookup::gone;  // it stays stored, but must not hide the other topics
+    } else if (lookup == Lookup::not_loaded) {
       break;
     }
     if (lookup == Lookup::found && log_.admits_publisher(message)) {
@@ -419,6 +427,10 @@ void Feeds::run(const Channels& channels) {
       pump(session, nullptr);
     }
   }
+  for (; !postponed_.empty() && postponed_.front().second <= log_.context.step.now;
+       postponed_.pop_front()) {
+    awaiting_loader_.push_back(postponed_.front().first);
+  }
   for (; !awaiting_loader_.empty() && loaders_.size() < loaders_max; awaiting_loader_.pop_front()) {
     const auto feed = feeds_.find(awaiting_loader_.front());
     if (feed == feeds_.end()) {
@@ -446,13 +458,17 @@ void Feeds::pump(SessionNumber session, const RecordLoader* loader) {
       feed.channel().ready.push_back(session);
       break;
     case Feed::Pumped::needs_load:
-      awaiting_loader_.push_back(session);
+      if (loader != nullptr && feed.waits_for(loader->withheld())) {
+        postponed_.push_back({session, log_.context.step.now + withheld_retry});
+      } else {
+        awaiting_loader_.push_back(session);
+      }
       break;
   }
 }
 
 Instant Feeds::wake_at() const {
-  Instant first = Instant::never();
+  Instant first = postponed_.empty() ? Instant::never() : postponed_.front().second;
   for (const auto& [session, loader] : loaders_) {
     first = std::min(first, loader->wake_at());
   }

@@ -37,6 +37,8 @@ class Feed {
   std::uint64_t due_end() const;
   // What to load after Pumped::needs_load.
   std::vector<std::uint64_t> wanted() const;
+  // Whether that message is the next of its queue.
+  bool waits_for(std::uint64_t sequence) const;
 
   bool is_scheduled = false;
 
@@ -117,6 +119,7 @@ class Feeds {
   SortedMap<SessionNumber, std::unique_ptr<Feed>> feeds_;
   SortedMap<SessionNumber, std::unique_ptr<RecordLoader>> loaders_;
   SlimDeque<SessionNumber> awaiting_loader_;
+  SlimDeque<std::pair<SessionNumber, Instant>> postponed_;  // for an unreadable message, until then
 };
 
 }  // namespace rubus::mqtt_state

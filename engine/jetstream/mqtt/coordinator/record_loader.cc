@@ -11,7 +11,8 @@ bool RecordLoader::poll() {
   if (const std::uint64_t damaged = std::exchange(results_->damaged, 0); messages.has(damaged)) {
     if (!log_.host.replica().give_up(damaged)) {
       retry_at_ = now + milliseconds(100);
-      return false;
+      withheld_ = log_.host.replica().damaged().is_out_of_reach(damaged) ? damaged : 0;
+      return withheld_ != 0;
     }
     results_->records[damaged] = {};
   }
@@ -39,7 +40,9 @@ Instant RecordLoader::wake_at() const {
 void RecordLoader::read(std::uint64_t first, std::uint64_t last) {
   const auto on_read = [results = results_](MessagesRead& found) {
     --results->reads;
-    results->damaged = found.damaged == 0 ? results->damaged : found.damaged;
+    if (found.damaged != 0 && (results->damaged == 0 || found.damaged < results->damaged)) {
+      results->damaged = found.damaged;
+    }
     for (const StoredMessage& each : found.messages) {
       StoredRecord& record = results->records[each.sequence];
       if (const std::optional<MessageView> view = read_message(each.bytes.view())) {

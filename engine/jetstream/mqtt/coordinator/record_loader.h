@@ -18,8 +18,9 @@ class RecordLoader {
   RecordLoader(StateLog& log, std::vector<std::uint64_t> sequences)
       : log_(log), missing_(std::move(sequences)) {}
 
-  // True once find() has every message that still exists.
+  // True once find() has every message that still exists, or a disk withholds one.
   bool poll();
+  std::uint64_t withheld() const { return withheld_; }  // 0: none
   Instant wake_at() const;
   // The record is empty for a message that is corrupt on every replica.
   const StoredRecord* find(std::uint64_t sequence) const;
@@ -37,6 +38,7 @@ class RecordLoader {
   std::vector<std::uint64_t> missing_;
   std::shared_ptr<Results> results_ = std::make_shared<Results>();
   Instant retry_at_;
+  std::uint64_t withheld_ = 0;
 };
 
 }  // namespace rubus::mqtt_state
