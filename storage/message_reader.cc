@@ -37,6 +37,7 @@ bool MessageReader::on(const DiskDone& done, Ledger& ledger, std::vector<StoreEv
       waiting.fetched.bytes = done.bytes;
     } else if (waiting.wish.first != waiting.wish.last && !std::exchange(waiting.probes, true)) {
       waiting.fetched = {{}, 0, {}};
+      waiting.wish.bytes_max = 1;
     }
     const Log* const log = ledger.find(waiting.wish.log.value);
     if (log == nullptr) {

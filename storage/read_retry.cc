@@ -8,7 +8,7 @@ namespace {
 
 constexpr Duration retry_delay = milliseconds(500);
 constexpr Duration retry_time = seconds(30);
-constexpr std::size_t hopeless_max = 64;
+constexpr std::size_t bad_ranges_max = 64;
 
 }  // namespace
 
@@ -19,10 +19,26 @@ void ReadRetry::track(const DiskOp& op) {
 }
 
 // Readers ask for a bad sector again and again, and a held read uses capacity that others need.
-bool ReadRetry::has_failed_before(const DiskOp& op) const {
-  return std::ranges::any_of(hopeless_, [&op](const DiskOp& earlier) {
-    return earlier.file == op.file && earlier.offset < op.offset + op.size &&
-           op.offset < earlier.offset + earlier.size;
+// While no read works, the fault is the whole volume's, and every read is held.
+bool ReadRetry::is_in_bad_range(const DiskOp& op, Instant now) {
+  std::erase_if(bad_ranges_,
+                [now](const BadRange& each) { return now > each.failed_at + retry_time; });
+  for (auto& [earlier, failed_at] : bad_ranges_) {
+    if (earlier.op.file == op.file && earlier.op.offset < op.offset + op.size &&
+        op.offset < earlier.op.offset + earlier.op.size) {
+      failed_at = now;
+      return succeeded_at_ > earlier.failing_since;
+    }
+  }
+  return false;
+}
+
+void ReadRetry::on_success(const DiskOp& op, Instant now) {
+  succeeded_at_ = now;
+  std::erase_if(bad_ranges_, [&op](const BadRange& each) {
+    const DiskOp& bad = each.read.op;
+    return bad.file == op.file && op.offset <= bad.offset &&
+           bad.offset + bad.size <= op.offset + op.size;
   });
 }
 
@@ -33,16 +49,17 @@ ReadRetry::Verdict ReadRetry::on(const DiskDone& done, Instant now) {
   }
   Read& read = found->second;
   read.failing_since = std::min(read.failing_since, now);
-  if (done.status == DiskStatus::failed && !has_failed_before(read.op)) {
+  if (done.status == DiskStatus::done) {
+    on_success(read.op, now);
+  } else if (done.status == DiskStatus::failed && !is_in_bad_range(read.op, now)) {
     if (now - read.failing_since < retry_time) {
       read.is_held = true;
       due_at_ = std::min(due_at_, now + retry_delay);
       return Verdict::held;
     }
-    if (hopeless_.size() == hopeless_max) {
-      hopeless_.erase(hopeless_.begin());
+    if (bad_ranges_.size() < bad_ranges_max) {
+      bad_ranges_.push_back({read, now});
     }
-    hopeless_.push_back(read.op);
   }
   reads_.erase(found);
   return Verdict::final;

@@ -34,9 +34,17 @@ class ReadRetry {
     bool is_held = false;
   };
 
-  bool has_failed_before(const DiskOp& op) const;
+  // Of a read that has failed for the whole retry time.
+  struct BadRange {
+    Read read;
+    Instant failed_at;  // the last time
+  };
 
-  std::vector<DiskOp> hopeless_;       // the last reads that have failed for the whole time
+  bool is_in_bad_range(const DiskOp& op, Instant now);
+  void on_success(const DiskOp& op, Instant now);
+
+  std::vector<BadRange> bad_ranges_;
+  Instant succeeded_at_;
   SortedMap<DiskTicket, Read> reads_;  // pending or held
   Instant due_at_ = Instant::never();
 };

@@ -163,8 +163,8 @@ std::string why_leaderless(const CatalogueKeeper& catalogue) {
              ? with_details(
                    health_reasons::no_meta_leader,
                    " although all servers are connected; if this persists, check for slow disks. "
-                   "If too many "
-                   "servers have lost their store_dir, restore one, or see `rubus recover --help`")
+                   "If too many servers have lost their store_dir, restore one, or see "
+                   "`rubus recover --help`")
              : with_details(health_reasons::meta_leader_unreachable,
                             ": check that every server has a route to every other");
 }

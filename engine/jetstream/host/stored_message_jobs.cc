@@ -147,7 +147,7 @@ bool StoredMessageJobs::run_schedules() {
     is_waiting = is_waiting || result == Read::waiting || found.is_loading || !admission_.is_open();
     if (result == Read::lost) {
       stream_.schedules().erase(sequence);
-    } else if (result == Read::out_of_reach) {
+    } else if (result == Read::out_of_reach && stream_.schedules().due(sequence).has_value()) {
       stream_.schedules().set(sequence, context_.step.wall + refusal_retry);
     } else if (!is_waiting && stream_.schedules().due(sequence).has_value()) {
       if (!postpone(sequence, schedule, found.zone) &&

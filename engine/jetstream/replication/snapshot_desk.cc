@@ -275,7 +275,8 @@ bool SnapshotDesk::request_repair(GroupId group, Sending& sending, std::uint64_t
     return false;  // no replica has it
   }
   if (!damaged.is_kept_elsewhere() && damaged.is_unreadable(sequence)) {
-    return true;  // a move would delete the only copy
+    sending.made_at = context_.step.now - patience;  // checkpoints and other transfers go on
+    return true;                                     // a move would delete the only copy
   }
   if (std::exchange(sending.corrupt, sequence) != sequence) {
     sending.corrupt_until = context_.step.now + repair_patience;

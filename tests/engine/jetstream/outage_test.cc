@@ -106,6 +106,63 @@ TEST_F(Outage, a_single_read_error_is_retried) {
   EXPECT_TRUE(has(stage.shard.take(stage.client), "first"));
 }
 
+TEST_F(Outage, a_bad_sector_delays_only_its_first_reader_and_hides_no_distant_message) {
+  for (int count = 0; count < 40; ++count) {
+    stage.ask("F.x", std::string(1000, 'x'));
+  }
+  stage.ask("F.x", "fragile");
+  empty_the_cache();
+  disk().fail_reads(DiskStatus::failed, "fragile");
+  stage.ask("$JS.API.STREAM.MSG.GET.F", R"({"seq":42})");
+  stage.ask("$JS.API.STREAM.MSG.GET.F", R"({"seq":2})");
+  wait(35);
+  stage.shard.take(stage.client);
+  EXPECT_TRUE(has(stage.answer("$JS.API.STREAM.MSG.GET.F", R"({"seq":42})"), "10008"));
+  EXPECT_TRUE(has(stage.answer("$JS.API.CONSUMER.MSG.NEXT.F.C", "10"), "first"));
+}
+
+TEST_F(Outage, a_range_that_has_healed_is_retried_again) {
+  empty_the_cache();
+  const auto get = [this] { return stage.ask("$JS.API.STREAM.MSG.GET.F", R"({"seq":1})"); };
+  disk().fail_reads(DiskStatus::failed);
+  get();
+  wait(35);
+  disk().fail_reads(DiskStatus::done);
+  EXPECT_TRUE(has(get(), R"("message")"));
+  disk().fail_reads(DiskStatus::failed);
+  EXPECT_EQ(get(), "");
+  disk().fail_reads(DiskStatus::done);
+  wait(1);
+  EXPECT_TRUE(has(stage.shard.take(stage.client), R"("message")"));
+}
+
+TEST_F(Outage, an_unreadable_schedule_is_postponed_and_holds_up_no_other) {
+  stage.add_stream("T", R"(,"allow_msg_schedules":true)");
+  const int planner = stage.shard.connect(R"({"verbose":false,"headers":true})");
+  const auto schedule = [&](const std::string& name, const std::string& payload) {
+    const std::string headers =
+        "NATS/1.0\r\nNats-Schedule: @every 10s\r\nNats-Schedule-Target: T.run." + name + "\r\n\r\n";
+    stage.shard.send(planner, "HPUB T.plan." + name + " " + std::to_string(headers.size()) + " " +
+                                  std::to_string(headers.size() + payload.size()) + "\r\n" +
+                                  headers + payload + "\r\n");
+  };
+  const auto has_run = [this](const std::string& name) {
+    return has(
+        stage.answer("$JS.API.STREAM.MSG.GET.T", R"({"last_by_subj":"T.run.)" + name + "\"}"),
+        R"("message")");
+  };
+  schedule("a", "fragile");
+  empty_the_cache();
+  disk().fail_reads(DiskStatus::not_found, "fragile");
+  schedule("b", "sound");
+  wait(15);
+  EXPECT_TRUE(has_run("b"));
+  EXPECT_FALSE(has_run("a"));
+  disk().fail_reads(DiskStatus::done);
+  wait(6);
+  EXPECT_TRUE(has_run("a"));
+}
+
 TEST_F(Outage, the_store_reopens_after_an_fsync_fails_on_a_full_disk) {
   disk().fill();
   disk().fail_next(DiskAction::write, DiskStatus::failed);

@@ -427,9 +427,11 @@ void Feeds::run(const Channels& channels) {
       pump(session, nullptr);
     }
   }
-  for (; !postponed_.empty() && postponed_.front().second <= log_.context.step.now;
-       postponed_.pop_front()) {
-    awaiting_loader_.push_back(postponed_.front().first);
+  if (resume_at_ <= log_.context.step.now) {
+    resume_at_ = Instant::never();
+    for (const SessionNumber session : std::exchange(postponed_, {})) {
+      awaiting_loader_.push_back(session);
+    }
   }
   for (; !awaiting_loader_.empty() && loaders_.size() < loaders_max; awaiting_loader_.pop_front()) {
     const auto feed = feeds_.find(awaiting_loader_.front());
@@ -459,7 +461,8 @@ void Feeds::pump(SessionNumber session, const RecordLoader* loader) {
       break;
     case Feed::Pumped::needs_load:
       if (loader != nullptr && feed.waits_for(loader->withheld())) {
-        postponed_.push_back({session, log_.context.step.now + withheld_retry});
+        postponed_.insert(session);
+        resume_at_ = std::min(resume_at_, log_.context.step.now + withheld_retry);
       } else {
         awaiting_loader_.push_back(session);
       }
@@ -468,7 +471,7 @@ void Feeds::pump(SessionNumber session, const RecordLoader* loader) {
 }
 
 Instant Feeds::wake_at() const {
-  Instant first = postponed_.empty() ? Instant::never() : postponed_.front().second;
+  Instant first = resume_at_;
   for (const auto& [session, loader] : loaders_) {
     first = std::min(first, loader->wake_at());
   }

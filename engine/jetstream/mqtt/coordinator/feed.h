@@ -119,7 +119,8 @@ class Feeds {
   SortedMap<SessionNumber, std::unique_ptr<Feed>> feeds_;
   SortedMap<SessionNumber, std::unique_ptr<RecordLoader>> loaders_;
   SlimDeque<SessionNumber> awaiting_loader_;
-  SlimDeque<std::pair<SessionNumber, Instant>> postponed_;  // for an unreadable message, until then
+  SortedSet<SessionNumber> postponed_;  // for an unreadable message
+  Instant resume_at_ = Instant::never();
 };
 
 }  // namespace rubus::mqtt_state
