@@ -143,6 +143,8 @@ class Tls(ProcessCase):
         self.assert_serves(self.secure(good, self.context(with_certificate=True)))
 
     def test_a_probe_that_has_closed_is_logged_with_its_address(self):
+        if "rubus" not in os.path.basename(process_case.BINARY):
+            self.skipTest("nats-server may log nothing for it")
         server, _ = self.start_with(self.verifying())
         server.signal(signal.SIGSTOP)
         with socket.create_connection(("127.0.0.1", server.port)) as probe:
