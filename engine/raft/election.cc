@@ -10,13 +10,16 @@ constexpr Duration early_pre_vote_interval = milliseconds(60);
 constexpr Duration hung_write = seconds(6);
 constexpr Duration others_save_within = seconds(4);
 
+// A new group's first campaign shares a flush with its creation.
+bool is_saving_vote(const RaftState& state) { return state.term() > 1 && !state.is_vote_durable(); }
+
 }  // namespace
 
 // A member whose disk hangs cannot win, and each of its pre-votes would delay the others. It would
 // also drop the vote that it has yet to send.
 Instant Election::timeout_at() const {
   const bool awaits_disk =
-      !state_.is_vote_durable() || unsent_vote_.value != 0 ||
+      is_saving_vote(state_) || unsent_vote_.value != 0 ||
       (role_ == RaftRole::candidate && !granted_.contains(state_.context.self));
   return may_campaign() && !awaits_disk
              ? std::min(std::max(timer_start_, others_saved_at_) + timeout_, early_pre_vote_at_)
@@ -26,7 +29,7 @@ Instant Election::timeout_at() const {
 // The other members' disks are probably as slow as this one, unless it has hung.
 void Election::time_vote_write() {
   const Instant now = state_.context.now;
-  if (!state_.is_vote_durable()) {
+  if (is_saving_vote(state_)) {
     saving_since_ = std::min(saving_since_, now);
   } else if (saving_since_ != Instant::never()) {
     const Duration taken = now - std::exchange(saving_since_, Instant::never());

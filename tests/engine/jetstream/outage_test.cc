@@ -114,6 +114,7 @@ TEST_F(Outage, a_bad_sector_delays_only_its_first_reader_and_hides_no_distant_me
   empty_the_cache();
   disk().fail_reads(DiskStatus::failed, "fragile");
   stage.ask("$JS.API.STREAM.MSG.GET.F", R"({"seq":42})");
+  wait(1);
   stage.ask("$JS.API.STREAM.MSG.GET.F", R"({"seq":2})");
   wait(35);
   stage.shard.take(stage.client);
@@ -128,6 +129,7 @@ TEST_F(Outage, a_range_that_has_healed_is_retried_again) {
   get();
   wait(35);
   disk().fail_reads(DiskStatus::done);
+  wait(1);
   EXPECT_TRUE(has(get(), R"("message")"));
   disk().fail_reads(DiskStatus::failed);
   EXPECT_EQ(get(), "");
