@@ -248,18 +248,39 @@ void full_then_expiry(TaskWorld& world) {
   full_then(world, R"(,"max_age":30000000000)", [&world] { world.wait(seconds(30)); });
 }
 
-void full_then_acks(TaskWorld& world) {
-  full_then(world, R"(,"retention":"workqueue")", [&world] {
-    world.api("CONSUMER.CREATE.A.C", R"({"stream_name":"A","config":{"durable_name":"C",)"
-                                     R"("ack_policy":"explicit","ack_wait":2000000000}})");
-    world.eventually(seconds(60), "a work queue cannot be emptied", [&world] {
-      for (bool has_more = true; has_more;) {
-        const Frame next = world.request("$JS.API.CONSUMER.MSG.NEXT.A.C", R"({"no_wait":true})");
-        has_more = !next.reply.empty() && !world.request(next.reply, {}).subject.empty();
-      }
-      return number_in(world.api("STREAM.INFO.A"), "messages") == 0;
-    });
+void drain_work_queue(TaskWorld& world) {
+  world.api("CONSUMER.CREATE.A.C", R"({"stream_name":"A","config":{"durable_name":"C",)"
+                                   R"("ack_policy":"explicit","ack_wait":2000000000}})");
+  world.eventually(seconds(60), "a work queue cannot be emptied", [&world] {
+    for (bool has_more = true; has_more;) {
+      const Frame next = world.request("$JS.API.CONSUMER.MSG.NEXT.A.C", R"({"no_wait":true})");
+      has_more = !next.reply.empty() && !world.request(next.reply, {}).subject.empty();
+    }
+    return number_in(world.api("STREAM.INFO.A"), "messages") == 0;
   });
+}
+
+void full_then_acks(TaskWorld& world) {
+  full_then(world, R"(,"retention":"workqueue")", [&world] { drain_work_queue(world); });
+}
+
+// The first write that fails is a superblock, a second after the last flush. No file can be removed
+// until it is written, while the acknowledgements take the reserve.
+void full_before_a_superblock(TaskWorld& world) {
+  world.create_stream("A", R"(,"retention":"workqueue")");
+  store_all(world, world.store_bytes() / 2, "A");
+  world.wait(seconds(3));
+  store_all(world, 1, "A");
+  world.wait(milliseconds(500));
+  // Another program also takes the space of the older superblock.
+  const std::uint64_t capacity = world.most_used_bytes() - 4096;
+  for (Node& node : world.nodes()) {
+    node.disk(0).set_room(capacity);
+  }
+  world.wait(milliseconds(550));
+  drain_work_queue(world);
+  await_space(world, world.store_bytes() / 8);
+  await_publishing(world, "A");
 }
 
 // Each stream may have one message in flight, whatever its size.
@@ -328,6 +349,7 @@ std::vector<Task> space_tasks() {
       {.name = "space/full_then_delete", .play = full_then_delete, .nodes = {3, 1}},
       {.name = "space/full_then_expiry", .play = full_then_expiry, .nodes = {3, 1}},
       {.name = "space/full_then_acks", .play = full_then_acks, .nodes = {3, 1}},
+      {.name = "space/full_at_rest", .play = full_before_a_superblock, .nodes = {3, 1}},
       {.name = "space/full_in_a_flood", .play = full_in_a_flood, .nodes = {3, 1}},
       {.name = "space/full_async", .play = full_with_async_messages, .nodes = {1}},
       {.name = "space/one_full_node", .play = one_full_node, .nodes = {3}},

@@ -95,6 +95,8 @@ void SuperblockPair::finish_step(Instant now, const Journal& journal, Ledger& le
   if (seen_number_ != journal.durable_number()) {
     seen_number_ = journal.durable_number();
     due_at_ = std::min(now + quiet_time, std::max(now, written_at_ + busy_time));
+    // The journal has found space. It must not use all of it, because removals wait for this write.
+    retry_at_ = {};
   }
   if (writing_.value != 0) {
     return;
