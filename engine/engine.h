@@ -64,7 +64,7 @@ class Engine {
   const MemoryBudget& memory() const { return context_.memory; }
   // Why the streams that exist rule out a reload with these options. Between steps.
   std::optional<std::string> reload_refusal(const Options& fresh) const;
-  bool has_unflushed_acks() const { return jetstream_.has_unflushed_acks(); }
+  bool unloading_loses_data() const { return jetstream_.unloading_loses_data(); }
   // Charges tables of the store as state.
   void set_store_memory(std::uint64_t bytes) { store_memory_.set(bytes); }
   const ReachedMarks& reached() const { return context_.reached; }

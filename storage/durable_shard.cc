@@ -81,7 +81,7 @@ void DurableShard::step(const InputBatch& batch, Output& output) {
   store_->begin_step(batch.now, output);
   const bool was_ready = store_->store().is_ready();
   const auto pass = [this](const DiskDone& done) {
-    store_->keep_unwritten(done.status == DiskStatus::no_space && engine_->has_unflushed_acks());
+    store_->keep_unwritten(done.status == DiskStatus::no_space && engine_->unloading_loses_data());
     store_->on(done, events_);
   };
   if (!is_engine_behind_) {

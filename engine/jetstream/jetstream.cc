@@ -162,12 +162,6 @@ void JetStream::listen(AccountStreams& streams) {
   }
 }
 
-bool JetStream::has_unflushed_acks() const {
-  return std::ranges::any_of(streams_.all(), [](const auto& each) {
-    return each.second->stream().config().is_async && !each.second->log().is_settled();
-  });
-}
-
 void JetStream::count_interest(const Account& account) const {
   transfers_.count_interest(account);
   for (const auto& [number, home] : streams_.all()) {

@@ -54,8 +54,8 @@ class JetStream {
   const JetStreamContext& context() const { return context_; }
   // For the MQTT state, which lives in streams.
   StreamTable& streams() { return streams_; }
-  // Whether a stream with persist_mode async may have acknowledged what the disk does not have.
-  bool has_unflushed_acks() const;
+  // Whether closing the store would lose acknowledged async messages or a durable memory consumer.
+  bool unloading_loses_data() const;
   JetStreamContext& context() { return context_; }
   // That came when the step had done enough.
   std::size_t waiting_requests() const { return requests_.size(); }

@@ -223,6 +223,18 @@ void JetStream::log_store_fault(const StoreFailed& failed) {
   context_.step.log(LogLevel::error, text);
 }
 
+bool JetStream::unloading_loses_data() const {
+  const auto is_lasting = [](const Consumer* each) { return each->config().is_lasting(); };
+  return std::ranges::any_of(streams_.all(), [&](const auto& each) {
+    const StreamHost& host = *each.second;
+    if (host.stream().config().is_async && host.committed() < host.stream().last_sequence()) {
+      return true;
+    }
+    return !host.log().may_fail_over() && !host.log().is_in_memory() &&
+           std::ranges::any_of(host.state().consumers().in_memory(), is_lasting);
+  });
+}
+
 // State in memory may be ahead of the disk, so it is discarded as in a crash.
 void JetStream::unload_store() {
   quarantine_guard_.reset();

@@ -291,7 +291,13 @@ void full_in_a_flood(TaskWorld& world) {
     flood.push_back({std::string{name} + ".x", 30'000});
   }
   store_all(world, world.store_bytes() / 3, "A");
+  // A consumer's progress is no reason to keep the flood, also in an async stream.
+  world.api("STREAM.CREATE.Z", R"({"name":"Z","subjects":["Z.x"],"persist_mode":"async"})");
+  world.api("CONSUMER.CREATE.Z.C", R"({"stream_name":"Z","config":{"durable_name":"C",)"
+                                   R"("ack_policy":"explicit"}})");
+  store_all(world, 1, "Z");
   world.wait(seconds(2));
+  world.request("$JS.API.CONSUMER.MSG.NEXT.Z.C", R"({"no_wait":true})");
   for (Node& node : world.nodes()) {
     node.disk(0).fill();
   }
@@ -318,6 +324,21 @@ void full_with_async_messages(TaskWorld& world) {
   node.disk(0).set_room(world.volume_bytes());
   require(number_in(world.api("STREAM.INFO.A"), "messages") == stored,
           "a full disk loses acknowledged messages");
+  await_publishing(world, "A");
+  world.verify("A");
+}
+
+// Without its consumer, the stream would acknowledge messages and drop them.
+void full_with_a_memory_consumer(TaskWorld& world) {
+  world.create_stream("A", R"(,"retention":"interest")");
+  world.api("CONSUMER.CREATE.A.C", R"({"stream_name":"A","config":{"durable_name":"C",)"
+                                   R"("ack_policy":"explicit","mem_storage":true}})");
+  world.wait(seconds(2));
+  Node& node = world.nodes().front();
+  node.disk(0).fill();
+  world.publish(std::vector<Publish>(8, {"A.x", 30'000}));
+  world.wait(seconds(2));
+  node.disk(0).set_room(world.volume_bytes());
   await_publishing(world, "A");
   world.verify("A");
 }
@@ -352,6 +373,7 @@ std::vector<Task> space_tasks() {
       {.name = "space/full_at_rest", .play = full_before_a_superblock, .nodes = {3, 1}},
       {.name = "space/full_in_a_flood", .play = full_in_a_flood, .nodes = {3, 1}},
       {.name = "space/full_async", .play = full_with_async_messages, .nodes = {1}},
+      {.name = "space/full_interest", .play = full_with_a_memory_consumer, .nodes = {1}},
       {.name = "space/one_full_node", .play = one_full_node, .nodes = {3}},
       {.name = "space/purge_when_quiet", .play = purge_when_quiet, .nodes = {3, 1}},
       {.name = "space/read_errors", .play = compact_after_read_errors, .nodes = {3, 1}},
