@@ -88,6 +88,10 @@ bool SessionLink::is_delivered_by_state(const PublishCommand& publish) const {
   return static_cast<const mqtt_state::Link*>(this)->is_delivered_by_state(publish);
 }
 
+bool SessionLink::awaits_retained(std::string_view topic) const {
+  return static_cast<const mqtt_state::Link*>(this)->awaits_retained(topic);
+}
+
 bool SessionLink::takes_live_copy(const PublishCommand& publish) {
   return static_cast<mqtt_state::Link*>(this)->takes_live_copy(publish);
 }

@@ -150,10 +150,12 @@ MaybeError decode(const Packet& packet, Connect& connect) {
   return reader.finish();
 }
 
+std::string_view topic_of(const Packet& publish) { return FieldReader(publish.body).binary(); }
+
 MaybeError decode(const Packet& packet, Version version, Publish& publish) {
   FieldReader reader(packet.body);
   publish.qos = static_cast<std::uint8_t>(packet.flags() >> 1U & 3U);
-  publish.retain = (packet.flags() & 1U) != 0;
+  publish.retain = packet.is_retained();
   publish.topic = reader.binary();
   if (publish.qos == 0) {
     reader.require((packet.flags() & 8U) == 0, Reason::malformed_packet, "DUP is set at QoS 0");

@@ -55,7 +55,7 @@ Framing PacketFramer::read_header(std::size_t bytes_max) {
     }
     length_ |= (byte & 0x7FU) << (7U * (header_bytes_ - 2U));
     const bool continues = byte >= 0x80;
-    if (continues ? header_bytes_ == header_bytes_max : byte == 0 && header_bytes_ > 2) {
+    if (continues && header_bytes_ == header_bytes_max) {
       return Framing::malformed_length;
     }
     if (!continues) {

@@ -19,6 +19,7 @@ struct Packet {
 
   PacketType type() const { return static_cast<PacketType>(first_byte >> 4U); }
   unsigned flags() const { return first_byte & 0x0FU; }
+  bool is_retained() const { return (first_byte & 1U) != 0; }  // of a PUBLISH
 };
 
 enum class Framing : std::uint8_t { packet, need_more, malformed_length, too_large };

@@ -50,7 +50,8 @@ void Session::on_bytes(const Slice& bytes) {
     return;
   }
   last_activity_ = context_.step.wall;
-  if (bytes.size() >= 512) {  // a large packet may take longer than the interval
+  // A large packet may take longer than the interval, so every 512th byte counts.
+  if (framer_.missing_bytes() % 512 < bytes.size()) {
     wire_.keepalive.on_input(context_.step.now);
   }
   if (has_unread_input()) {

@@ -123,7 +123,9 @@ class Session final : public ClientConnection, private SessionClient {
   void defer_live_messages(bool defers) { outbox_.defer_live_messages(defers); }
   void on_link_drained();
   void on_link_progress() {
-    publisher_.pending_subjects().clear();
+    if (!has_pending_publishes()) {
+      publisher_.pending_subjects().clear();
+    }
     wake();
   }
   void read_remaining_input() {
@@ -139,7 +141,9 @@ class Session final : public ClientConnection, private SessionClient {
            is_link_congested_ || publisher_.is_congested() || requests_.is_congested();
   }
   bool is_waiting() const {
-    return is_blocked() || (is_packet_deferred_ && has_pending_publishes());
+    return is_blocked() || (is_packet_deferred_ && (framer_.packet().type() == PacketType::publish
+                                                        ? replaces_awaited_message()
+                                                        : has_pending_publishes()));
   }
   // It reads a little past a deferred packet, so that a takeover or a stop finds a DISCONNECT.
   void settle_reading() {
@@ -155,8 +159,16 @@ class Session final : public ClientConnection, private SessionClient {
   }
   bool is_input_delayed() const { return intake_.is_paused() || is_packet_deferred_; }
   bool has_pending_publishes() const { return link_ != nullptr && link_->has_pending_publishes(); }
+  // For a PUBLISH. A device may subscribe to a retained command and clear it at once.
+  bool replaces_awaited_message() const {
+    return framer_.packet().is_retained() && link_ != nullptr &&
+           link_->awaits_retained(topic_of(framer_.packet()));
+  }
   bool must_defer_packet() {
     const PacketType type = framer_.packet().type();
+    if (type == PacketType::publish) {
+      return replaces_awaited_message();
+    }
     return (type == PacketType::subscribe || type == PacketType::unsubscribe) &&
            has_pending_publishes() &&
            publisher_.pending_subjects().may_match(framer_.packet(), client_.version);

@@ -111,7 +111,7 @@ class SessionClient {
   void defer_live_messages(bool defers);
   // SessionLink::is_congested() returned true earlier: read again.
   void on_link_drained();
-  // SessionLink::has_pending_publishes() is false.
+  // SessionLink::has_pending_publishes() or awaits_retained() may have become false.
   void on_link_progress();
   // Before a takeover: the packets that back-pressure has delayed may end with a DISCONNECT.
   void read_remaining_input();
@@ -152,6 +152,8 @@ class SessionLink {
   // For every permitted filter of every session. Make the subscription live first.
   void subscribe(const StateSubscription& subscription, bool sends_retained);
   void unsubscribe(std::string_view filter);
+  // True if a retained publish now could replace the message that a subscription has yet to get.
+  bool awaits_retained(std::string_view topic) const;
 
   // For the deliveries of a persistent session. An id that is not in flight is ignored.
   bool acknowledge(std::uint16_t packet_id);  // PUBACK, PUBCOMP, PUBREC with an error

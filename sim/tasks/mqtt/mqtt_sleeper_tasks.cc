@@ -1,6 +1,9 @@
-// Commands that wait for a device which sleeps, and wakes only briefly.
+// Commands and readings of a device which sleeps, and wakes only briefly.
+#include <algorithm>
+#include <string>
 #include <vector>
 
+#include "engine/base/text_number.h"
 #include "sim/tasks/mqtt/mqtt_device.h"
 #include "sim/tasks/task.h"
 
@@ -82,6 +85,58 @@ void expire_after_an_election(TaskWorld& world) {
   panel.disconnect();
 }
 
+std::string packet(char first_byte, const std::string& body) {
+  return std::string{first_byte, static_cast<char>(body.size())} + body;
+}
+
+// One connection for each reading, with its three packets in one write. The readings come faster
+// than the sessions commit, or while the other servers are lost.
+void report_without_waiting(TaskWorld& world) {
+  using namespace std::string_literals;
+  Node& server = world.nodes().front();
+  MqttDevice panel(world, {.id = "panel", .is_persistent = false, .filter = "home/door"});
+  panel.server = &server;
+  panel.subscribe();
+  world.wait(seconds(1));
+  const bool has_outage = world.nodes().size() == 3 && one_in(world, 2);
+  if (has_outage) {
+    world.inject({FaultKind::crash, {1, 2}, {}, 6'000'000, 0});
+  }
+  std::vector<std::uint64_t> sent;
+  for (std::uint64_t number = 1; number <= 8; ++number, panel.stay_connected()) {
+    Wire& wire = connect_workload(world.stage(), server, ConnectionKind::mqtt);
+    const std::string bytes = packet(0x10, "\0\4MQTT\4\2\0\0\0\4door"s) +
+                              packet(0x31, "\0\11home/door"s + number_text(number)) +
+                              packet('\xE0', {});
+    wire.from(0).send(world.now(), bytes);
+    world.stage().network.arm(wire);
+    sent.push_back(number);
+    world.wait(milliseconds(has_outage ? 500 : 5 + draw(world, 40)));
+  }
+  panel.listen_for(sent.size());
+  // After an outage it gets the retained message again.
+  require(std::equal(sent.begin(), sent.end(), panel.delivered.begin()),
+          "the connections of one device overtake each other");
+  panel.disconnect();
+  world.end_faults();
+  world.wait(seconds(10));
+  require(read_retained(world)["home/door"] == sent.back(), "an earlier reading stays retained");
+}
+
+// The device replaces the command with its answer before the SUBACK has arrived.
+void replace_a_command_at_once(TaskWorld& world) {
+  MqttDevice panel(world, {.id = "panel", .is_persistent = false});
+  MqttDevice valve(world, {.id = "valve", .is_persistent = one_in(world, 2)});
+  panel.report("home/valve", 1, 1);
+  panel.disconnect();
+  valve.connect();
+  valve.try_subscribe("home/valve", static_cast<std::uint32_t>(draw(world, 2)));
+  valve.send({"home/valve", 2, static_cast<std::uint32_t>(draw(world, 2)), true});
+  valve.listen_until_silence();
+  require(valve.delivered == std::vector<std::uint64_t>{1, 2}, "a device misses its command");
+  valve.disconnect();
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_sleeper_tasks() {
@@ -89,6 +144,8 @@ std::vector<Task> mqtt_sleeper_tasks() {
       {.name = "features/mqtt_brief_wake_up", .play = wake_briefly},
       {.name = "features/mqtt_expired_command", .play = oversleep},
       {.name = "features/mqtt_expired_in_election", .play = expire_after_an_election, .nodes = {3}},
+      {.name = "features/mqtt_hasty_reports", .play = report_without_waiting, .nodes = {3, 1}},
+      {.name = "features/mqtt_hasty_answer", .play = replace_a_command_at_once, .nodes = {3, 1}},
   };
   for (Task& task : tasks) {
     task.has_random_faults = false;

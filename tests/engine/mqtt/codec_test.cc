@@ -67,7 +67,7 @@ TEST(MqttFramer, refuses_a_length_before_the_body_arrives) {
   EXPECT_EQ(frame("\x08"), mqtt::Framing::need_more);
   EXPECT_EQ(frame("\x09"), mqtt::Framing::too_large);
   EXPECT_EQ(frame("\x80\x80\x80\x80"), mqtt::Framing::malformed_length);
-  EXPECT_EQ(frame(two_bytes(0x8100)), mqtt::Framing::malformed_length);
+  EXPECT_EQ(frame(two_bytes(0x8100)), mqtt::Framing::need_more);  // padded, as MQTT 3.1.1 allows
 }
 
 TEST(MqttHeaders, user_properties_cannot_forge_headers) {

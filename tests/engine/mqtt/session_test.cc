@@ -325,6 +325,24 @@ TEST(MqttSession, max_keepalive_closes_a_silent_client_after_one_and_a_half_inte
   EXPECT_EQ(broker.disconnect_code(client), 0x8D);
 }
 
+TEST(MqttSession, a_slow_upload_renews_the_keep_alive_but_a_trickle_does_not) {
+  Options options = broker_options();
+  options.mqtt.max_keepalive = seconds(10);
+  Broker broker(options);
+  const int camera = broker.join("camera");
+  const int stuck = broker.join("stuck");
+  const std::string bytes = publish("t", std::string(6000, 'x'), 1);
+  for (std::size_t piece = 0; piece * 100 < bytes.size(); ++piece) {
+    broker.send_only(camera, bytes.substr(piece * 100, 100));
+    if (!broker.is_closed(stuck)) {
+      broker.send_only(stuck, bytes.substr(piece, 1));
+    }
+    broker.advance(seconds(1));
+  }
+  EXPECT_EQ(broker.take(camera), puback(1));
+  EXPECT_EQ(broker.disconnect_code(stuck), 0x8D);
+}
+
 TEST(MqttSession, messages_age_while_they_wait_for_the_window) {
   Broker broker;
   const int client = broker.join("a", receive_maximum(1));

@@ -56,7 +56,8 @@ struct GatewayContext {
   bool has_peers = true;    // until the metadata says otherwise
   std::uint64_t serials = 0;
   const std::uint64_t token_base = random.next();
-  Instant connects_begin_at = {};   // after a pause; the same for later ones, to keep their order
+  Instant connects_begin_at = {};  // after a pause; the same for later ones, to keep their order
+  SortedMap<std::pair<std::string_view, ConnectionNumber>, Link*> unopened = {};  // by client id
   std::size_t listeners = 0;        // links that need every Live event
   bool may_miss_next_live = false;  // the present one was sent before the gateway asked for all
 

@@ -13,22 +13,12 @@ namespace rubus::mqtt_state {
 
 namespace {
 
-constexpr Duration connect_timeout = seconds(8);
-// Lets the session read the end of an abandoned connection, which must not replace a later one.
-constexpr Duration connect_delay_after_pause = milliseconds(250);
 constexpr Duration capacity_poll_interval = milliseconds(100);
 constexpr Duration slow_subscriber_delay = milliseconds(100);
 // Less than the time for which the coordinator lets a successor wait.
 constexpr Duration takeover_grace = seconds(1);
 constexpr std::uint64_t link_bytes = 768;
 constexpr std::string_view replaced_reason = "another connection uses the same client identifier";
-
-Instant schedule_connect(GatewayContext& context, const mqtt::SessionRequest& request) {
-  if (request.follows_pause) {
-    context.connects_begin_at = context.step.now + connect_delay_after_pause;
-  }
-  return context.connects_begin_at;
-}
 
 }  // namespace
 
@@ -38,21 +28,15 @@ Link::Link(GatewayContext& context, ConnectionNumber number, const mqtt::Session
       number_(number),
       client_(&client),
       will_(context, commands_, number, request),
-      connecting_(std::make_unique<Connecting>(
-          Connecting{{std::string(request.client_id), request.clean_start, request.expiry,
-                      will_.encoded(), request.will_delay, 0, 0},
-                     schedule_connect(context, request),
-                     context.step.now + connect_timeout,
-                     std::nullopt,
-                     false,
-                     std::nullopt})),
+      connecting_(std::make_unique<PendingConnect>(context, request, will_.encoded())),
       window_(static_cast<std::uint16_t>(
           std::clamp<std::int64_t>(context.step.options->mqtt.max_ack_pending, 1,
                                    std::max<std::int64_t>(request.receive_maximum, 1)))),
       client_id_(request.client_id),
       memory_(context.step.memory, MemoryUse::clients),
       replies_(context, number, client_, request) {
-  memory_.set(link_bytes + 2 * (client_id_.size() + connecting_->request.will.size()));
+  memory_.set(link_bytes + 2 * (client_id_.size() + will_.encoded().size()));
+  context_.unopened.emplace(std::pair(std::string_view(client_id_), number_), this);
   subscriptions_.set_listening(!request.clean_start);  // the session may have QoS 0 subscriptions
   wake_at(context_.step.now);
 }
@@ -154,41 +138,54 @@ void Link::on_notice(const Notice& notice) {
 
 void Link::try_connect() {
   const Instant now = context_.step.now;
-  if (client_ != nullptr && is_connecting() && now < connecting_->begins_at) {
-    wake_at(connecting_->begins_at);
+  if (client_ != nullptr && is_connecting() && now < connecting_->begins_at()) {
+    wake_at(connecting_->begins_at());
     return;
   }
-  if (client_ != nullptr && !is_opened_ && context_.is_degraded) {
+  // A device that waits for no CONNACK may have sent a message on each of its connections.
+  const bool has_predecessor = !is_opened_ && first_unopened() != this;
+  if (client_ != nullptr && !is_opened_ && !has_predecessor && context_.is_degraded) {
     open_locally();
   }
   if (client_ == nullptr || !is_connecting()) {
     return;
   }
   if (!is_opened_) {
-    if (now >= connecting_->deadline) {
+    if (now >= connecting_->deadline()) {
       lose(StateResult::unavailable, "the stream $MQTT_state has no leader or cannot be written");
       return;
     }
-    wake_at(connecting_->deadline);
+    wake_at(connecting_->deadline());
   }
-  if (connecting_->is_submitted || !context_.uplink.is_open() || context_.is_degraded) {
+  if (has_predecessor || connecting_->is_submitted() || !context_.uplink.is_open() ||
+      context_.is_degraded) {
     return;
   }
   if (context_.is_full() && context_.step.memory.is_loaded() && !is_opened_) {
     wake_at(now + capacity_poll_interval);
     return;
   }
-  Connect& request = connecting_->request;
-  const bool is_adopted = is_opened_ && context_.is_ordered;
-  request.seen_index = is_adopted ? request.seen_index : context_.uplink.commit_index();
-  request.waited_milliseconds = static_cast<std::uint32_t>(
-      (now - connecting_->first_retry_at.value_or(now)).nanoseconds / 1'000'000);
-  connecting_->is_submitted = true;
-  commands_.push(context_.commands, is_adopted ? Action(Adopt{request}) : Action(request));
+  commands_.push(context_.commands, connecting_->submit(is_opened_ && context_.is_ordered));
+}
+
+Link* Link::first_unopened() const {
+  const auto first =
+      context_.unopened.lower_bound(std::pair(std::string_view(client_id_), ConnectionNumber{0}));
+  return first != context_.unopened.end() && first->first.first == client_id_ ? first->second
+                                                                              : nullptr;
+}
+
+void Link::admit_successor() {
+  const bool was_first = first_unopened() == this;
+  context_.unopened.erase(std::pair(std::string_view(client_id_), number_));
+  if (Link* const next = was_first ? first_unopened() : nullptr) {
+    next->wake_at(next->connecting_->follow_predecessor());
+  }
 }
 
 void Link::open(bool is_present, const std::vector<StateSubscription>& subscriptions) {
   is_opened_ = true;
+  admit_successor();
   context_.clients.erase(client_id_);
   context_.clients.emplace(client_id_, this);
   if (const auto old = context_.awaited.find(client_id_); old != context_.awaited.end()) {
@@ -209,9 +206,7 @@ void Link::open_locally() {
   if (client_ == nullptr) {
     return;
   }
-  const SessionGuess& guess =
-      connecting_->guess.emplace(context_.find_replica(), connecting_->request);
-  connecting_->request.seen_index = std::max(context_.uplink.commit_index(), guess.connect_index);
+  const SessionGuess& guess = connecting_->guess();
   is_persistent_ = guess.is_persistent;
   for (const StateSubscription& each : guess.subscriptions) {
     memory_.add(128 + each.filter.size() + each.subject.size());
@@ -222,19 +217,15 @@ void Link::open_locally() {
 }
 
 void Link::on_connected(Outcome& outcome) {
-  const Instant now = context_.step.now;
   if (outcome.verdict == Verdict::retry) {
-    const Instant first = connecting_->first_retry_at.value_or(now);
-    connecting_->first_retry_at = first;
-    connecting_->is_submitted = false;
-    wake_at(now + std::clamp(now - first, milliseconds(1), milliseconds(100)));
+    wake_at(connecting_->retry());
     return;
   }
   if (const auto [result, reason] = describe(outcome.verdict); result != StateResult::success) {
     lose(result, reason);
     return;
   }
-  const bool is_as_guessed = connecting_->guess.has_value() && connecting_->guess->matches(outcome);
+  const bool is_as_guessed = connecting_->has_guessed(outcome);
   const bool may_have_missed = connecting_->may_miss_messages;
   connecting_.reset();
   memory_.set(link_bytes + client_id_.size() + will_.encoded().size());
@@ -318,6 +309,7 @@ void Link::replace(mqtt::SessionEnd end) {
 
 void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Duration silence) {
   client_ = nullptr;
+  admit_successor();
   wake_at(context_.step.now);
   subscriptions_.set_listening(false);
   if (const auto own = context_.clients.find(client_id_);
@@ -327,7 +319,7 @@ void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Dura
   if (is_opened_ && is_connecting()) {
     drop_held();
   }
-  will_.close({end, expiry, silence, is_opened_, !is_connecting() || connecting_->is_submitted,
+  will_.close({end, expiry, silence, is_opened_, !is_connecting() || connecting_->is_submitted(),
                !is_connecting()});
   if (will_.awaits_return()) {
     context_.awaited.emplace(client_id_, this);

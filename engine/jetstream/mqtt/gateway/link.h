@@ -9,8 +9,8 @@
 #include "engine/jetstream/mqtt/gateway/link_replies.h"
 #include "engine/jetstream/mqtt/gateway/link_subscriptions.h"
 #include "engine/jetstream/mqtt/gateway/link_will.h"
+#include "engine/jetstream/mqtt/gateway/pending_connect.h"
 #include "engine/jetstream/mqtt/gateway/queue_receiver.h"
-#include "engine/jetstream/mqtt/gateway/session_guess.h"
 
 namespace rubus::mqtt_state {
 
@@ -27,9 +27,12 @@ class Link final : public mqtt::SessionLink {
   }
   void subscribe(const StateSubscription& subscription, bool sends_retained) {
     subscriptions_.subscribe(subscription, sends_retained, is_local());
-    wake_at(subscriptions_.release_at());
+    wake_at(subscriptions_.wake_at());
   }
   void unsubscribe(std::string_view filter) { subscriptions_.unsubscribe(filter, is_local()); }
+  bool awaits_retained(std::string_view topic) const {
+    return !is_local() && subscriptions_.awaits_retained(topic);
+  }
   bool acknowledge(std::uint16_t packet_id) { return queue_.acknowledge(packet_id, window_); }
   // A PUBREC from before the reconnect must not get a PUBREL: the message is about to be sent
   // again.
@@ -84,16 +87,6 @@ class Link final : public mqtt::SessionLink {
   void on_backfilled(const Backfill& backfill, Verdict verdict);
 
  private:
-  struct Connecting {
-    Connect request;
-    Instant begins_at;
-    Instant deadline;
-    std::optional<Instant> first_retry_at;
-    bool is_submitted = false;
-    std::optional<SessionGuess> guess;  // if the gateway has admitted it on its own
-    bool may_miss_messages = false;     // until it is adopted, even if it subscribes only later
-  };
-
   bool is_local() const { return context_.is_degraded || (is_opened_ && is_connecting()); }
   bool acknowledges_from_memory() const {
     return context_.may_acknowledge_from_memory() && is_local() && unacknowledged_ == 0;
@@ -110,6 +103,9 @@ class Link final : public mqtt::SessionLink {
   void submit_release(std::uint16_t packet_id, bool is_silent);
   void wake_at(Instant at);
   void try_connect();
+  // The connections of one client id open in their order. Null if none waits.
+  Link* first_unopened() const;
+  void admit_successor();
   void on_connected(Outcome& outcome);
   void on_routed(const PendingCommand& pending, const Action& action, Outcome& outcome);
   void send_replies();
@@ -120,7 +116,7 @@ class Link final : public mqtt::SessionLink {
   mqtt::SessionClient* client_;  // null after close()
   LinkCommands commands_{context_, number_};
   LinkWill will_;
-  std::unique_ptr<Connecting> connecting_;
+  std::unique_ptr<PendingConnect> connecting_;
   const std::uint16_t window_;
   const std::string client_id_;
   bool is_opened_ = false;

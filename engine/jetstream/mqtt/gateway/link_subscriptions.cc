@@ -68,6 +68,9 @@ void LinkSubscriptions::subscribe(const StateSubscription& subscription, bool se
   has_no_local_ = has_no_local_ || subscription.no_local;
   if (sends_retained) {
     fetches_.forget_own();  // it asks for them
+    if (fetches_.unfinished().empty()) {
+      publishes_wait_until_ = context_.step.now + retained_gap_max;
+    }
     submit(fetches_.add(subscription), is_local);
   }
 }
@@ -107,6 +110,7 @@ void LinkSubscriptions::on_progress(const FetchProgress& progress) {
     awaited_fetches_ = static_cast<std::uint32_t>(fetches_.unfinished().size());
   }
   fetches_.on_progress(progress);
+  wake_publisher();
   if (!progress.next.has_value() && progress.number >= awaited_fetches_) {
     release_live_messages();
   } else if (defers_live_messages()) {
@@ -118,7 +122,21 @@ Instant LinkSubscriptions::poll() {
   if (release_at_ <= context_.step.now) {
     release_live_messages();
   }
-  return release_at_;
+  if (!fetches_.unfinished().empty()) {
+    wake_publisher();
+  }
+  return wake_at();
+}
+
+Instant LinkSubscriptions::wake_at() const {
+  const bool may_wait = !fetches_.unfinished().empty() && context_.step.now < publishes_wait_until_;
+  return may_wait ? std::min(release_at_, publishes_wait_until_) : release_at_;
+}
+
+void LinkSubscriptions::wake_publisher() const {
+  if (client_ != nullptr) {
+    client_->on_link_progress();
+  }
 }
 
 void LinkSubscriptions::release_live_messages() {

@@ -40,9 +40,12 @@ class LinkSubscriptions {
   bool answer_early(const PendingCommand& pending, const Action& action);
   void on_mode_changed();
   void on_progress(const FetchProgress& progress);
-  // When the waiting live messages are sent, unless more retained ones arrive before.
-  Instant release_at() const { return release_at_; }
-  // Returns release_at().
+  // Whether a recent SUBSCRIBE for exactly this topic has yet to get its retained message.
+  bool awaits_retained(std::string_view topic) const {
+    return context_.step.now < publishes_wait_until_ && fetches_.has(topic);
+  }
+  Instant wake_at() const;
+  // Returns wake_at().
   Instant poll();
 
   bool is_delivered_by_state(const PublishCommand& publish) const;
@@ -60,6 +63,7 @@ class LinkSubscriptions {
   void submit(const Action& action, bool is_local, std::optional<Verdict> verdict = std::nullopt);
   bool defers_live_messages() const { return release_at_ != Instant::never(); }
   void release_live_messages();
+  void wake_publisher() const;
 
   GatewayContext& context_;
   LinkCommands& commands_;
@@ -72,7 +76,10 @@ class LinkSubscriptions {
   bool has_left_one_ = false;          // answer_early() has, so later changes wait too
   std::uint32_t unanswered_ = 0;       // changes that wait for the coordinator
   std::uint32_t awaited_fetches_ = 0;  // by the live messages; 0 until the first one reports
+  // When the waiting live messages are sent, unless more retained ones arrive before.
   Instant release_at_ = Instant::never();
+  // A fetch may need acknowledgements that the client has sent after a waiting PUBLISH.
+  Instant publishes_wait_until_;
   RetainedFetches fetches_{context_.step};
 };
 

@@ -21,6 +21,12 @@ bool RetainedFetches::is_full() const {
          (fetches_.size() >= fetches_max || !step_.memory.admits({Demand::growth}));
 }
 
+bool RetainedFetches::has(std::string_view filter) const {
+  const std::uint64_t hash = hash_of(filter, step_.table_seed);
+  const auto first = index_.lower_bound(std::pair(hash, std::uint64_t{0}));
+  return first != index_.end() && first->first == hash;
+}
+
 const FetchRetained& RetainedFetches::add(const StateSubscription& subscription) {
   fetches_.push_back({++made_, subscription, 0});
   index_.emplace(hash_of(subscription.filter, step_.table_seed), made_);

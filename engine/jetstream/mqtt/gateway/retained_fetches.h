@@ -14,6 +14,7 @@ class RetainedFetches {
 
   const SlimDeque<FetchRetained>& unfinished() const { return fetches_; }
   bool is_full() const;
+  bool has(std::string_view filter) const;
   const FetchRetained& add(const StateSubscription& subscription);
   void cancel(std::string_view filter);
   void on_progress(const FetchProgress& progress);

@@ -1,0 +1,84 @@
+// PendingConnect: a link's CONNECT and when to submit it, until the coordinator has accepted it.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "engine/jetstream/mqtt/gateway/gateway_context.h"
+#include "engine/jetstream/mqtt/gateway/session_guess.h"
+
+namespace rubus::mqtt_state {
+
+class PendingConnect {
+ public:
+  PendingConnect(GatewayContext& context, const mqtt::SessionRequest& request,
+                 const std::string& will)
+      : context_(context),
+        request_{std::string(request.client_id),
+                 request.clean_start,
+                 request.expiry,
+                 will,
+                 request.will_delay,
+                 0,
+                 0} {
+    if (request.follows_pause) {
+      context.connects_begin_at = context.step.now + delay_after_pause;
+    }
+    begins_at_ = context.connects_begin_at;
+  }
+
+  Instant begins_at() const { return begins_at_; }
+  Instant deadline() const { return deadline_; }
+  // The client's previous connection has just opened or ended. Returns begins_at().
+  Instant follow_predecessor() {
+    return begins_at_ = std::max(begins_at_, context_.step.now + delay_after_predecessor);
+  }
+
+  bool is_submitted() const { return is_submitted_; }
+  Action submit(bool is_adopted) {
+    const Instant now = context_.step.now;
+    request_.seen_index = is_adopted ? request_.seen_index : context_.uplink.commit_index();
+    request_.waited_milliseconds =
+        static_cast<std::uint32_t>((now - first_retry_at_.value_or(now)).nanoseconds / 1'000'000);
+    is_submitted_ = true;
+    return is_adopted ? Action(Adopt{request_}) : Action(request_);
+  }
+  // The coordinator wants it again. Returns when.
+  Instant retry() {
+    const Instant now = context_.step.now;
+    const Instant first = first_retry_at_.value_or(now);
+    first_retry_at_ = first;
+    is_submitted_ = false;
+    return now + std::clamp(now - first, milliseconds(1), milliseconds(100));
+  }
+
+  // For a connection that the gateway admits on its own.
+  const SessionGuess& guess() {
+    const SessionGuess& made = guess_.emplace(context_.find_replica(), request_);
+    request_.seen_index = std::max(context_.uplink.commit_index(), made.connect_index);
+    return made;
+  }
+  bool has_guessed(const Outcome& outcome) const {
+    return guess_.has_value() && guess_->matches(outcome);
+  }
+
+  bool may_miss_messages = false;  // until it is adopted, even if it subscribes only later
+
+ private:
+  static constexpr Duration timeout = seconds(8);
+  // Lets the session read the end of an abandoned connection, which must not replace a later one.
+  static constexpr Duration delay_after_pause = milliseconds(250);
+  // Lets that session read the packets that were sent without waiting for the CONNACK.
+  static constexpr Duration delay_after_predecessor = milliseconds(10);
+
+  GatewayContext& context_;
+  Connect request_;
+  Instant begins_at_;
+  const Instant deadline_ = context_.step.now + timeout;
+  std::optional<Instant> first_retry_at_;
+  bool is_submitted_ = false;
+  std::optional<SessionGuess> guess_;
+};
+
+}  // namespace rubus::mqtt_state
