@@ -54,7 +54,8 @@ class JetStream {
   const JetStreamContext& context() const { return context_; }
   // For the MQTT state, which lives in streams.
   StreamTable& streams() { return streams_; }
-  // Whether closing the store would lose acknowledged async messages or a durable memory consumer.
+  // Whether closing the store would lose acknowledged async messages, or a memory consumer without
+  // which an interest stream drops its messages.
   bool unloading_loses_data() const;
   JetStreamContext& context() { return context_; }
   // That came when the step had done enough.

@@ -230,7 +230,8 @@ bool JetStream::unloading_loses_data() const {
     if (host.stream().config().is_async && host.committed() < host.stream().last_sequence()) {
       return true;
     }
-    return !host.log().may_fail_over() && !host.log().is_in_memory() &&
+    return host.stream().config().retention == Retention::interest && !host.log().may_fail_over() &&
+           !host.log().is_in_memory() &&
            std::ranges::any_of(host.state().consumers().in_memory(), is_lasting);
   });
 }
