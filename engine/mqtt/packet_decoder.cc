@@ -150,8 +150,6 @@ MaybeError decode(const Packet& packet, Connect& connect) {
   return reader.finish();
 }
 
-std::string_view topic_of(const Packet& publish) { return FieldReader(publish.body).binary(); }
-
 MaybeError decode(const Packet& packet, Version version, Publish& publish) {
   FieldReader reader(packet.body);
   publish.qos = static_cast<std::uint8_t>(packet.flags() >> 1U & 3U);

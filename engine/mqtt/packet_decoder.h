@@ -67,9 +67,6 @@ struct Disconnect {
   std::optional<std::uint32_t> session_expiry;
 };
 
-// Empty if the packet is malformed, or has only a topic alias.
-std::string_view topic_of(const Packet& publish);
-
 MaybeError decode(const Packet& packet, Connect& connect);
 MaybeError decode(const Packet& packet, Version version, Publish& publish);
 MaybeError decode(const Packet& packet, Version version, Acknowledgement& acknowledgement);

@@ -142,7 +142,7 @@ class Session final : public ClientConnection, private SessionClient {
   }
   bool is_waiting() const {
     return is_blocked() || (is_packet_deferred_ && (framer_.packet().type() == PacketType::publish
-                                                        ? replaces_awaited_message()
+                                                        ? clears_awaited_message()
                                                         : has_pending_publishes()));
   }
   // It reads a little past a deferred packet, so that a takeover or a stop finds a DISCONNECT.
@@ -160,14 +160,18 @@ class Session final : public ClientConnection, private SessionClient {
   bool is_input_delayed() const { return intake_.is_paused() || is_packet_deferred_; }
   bool has_pending_publishes() const { return link_ != nullptr && link_->has_pending_publishes(); }
   // For a PUBLISH. A device may subscribe to a retained command and clear it at once.
-  bool replaces_awaited_message() const {
-    return framer_.packet().is_retained() && link_ != nullptr &&
-           link_->awaits_retained(topic_of(framer_.packet()));
+  bool clears_awaited_message() const {
+    if (!framer_.packet().is_retained() || link_ == nullptr) {
+      return false;
+    }
+    Publish publish;
+    return !decode(framer_.packet(), client_.version, publish).has_value() &&
+           publish.payload.empty() && link_->awaits_retained(publish.topic);
   }
   bool must_defer_packet() {
     const PacketType type = framer_.packet().type();
     if (type == PacketType::publish) {
-      return replaces_awaited_message();
+      return clears_awaited_message();
     }
     return (type == PacketType::subscribe || type == PacketType::unsubscribe) &&
            has_pending_publishes() &&

@@ -55,6 +55,10 @@ std::size_t take_variable_integer(std::string_view& rest) {
   return std::string_view::npos;
 }
 
+std::string payload_of(const MqttMessage& message) {
+  return message.is_empty ? std::string() : number_text(message.number);
+}
+
 std::string properties_of(const MqttMessage& message) {
   return message.expiry == 0 ? std::string()
                              : one_byte(0x02) + two_bytes(0) + two_bytes(message.expiry);
@@ -112,9 +116,8 @@ void MqttClient::subscribe(std::string_view filter, std::uint32_t qos) {
 
 void MqttClient::publish(const MqttMessage& message) {
   if (message.qos == 0) {
-    send(mqtt_publish | (message.retain ? 1U : 0U), with_length(message.topic) +
-                                                        properties(properties_of(message)) +
-                                                        number_text(message.number));
+    send(mqtt_publish | (message.retain ? 1U : 0U),
+         with_length(message.topic) + properties(properties_of(message)) + payload_of(message));
     return;
   }
   // Reusing ids at once exposes a server that mistakes a new message for a retransmission.
@@ -133,7 +136,7 @@ void MqttClient::transmit(const Outgoing& outgoing, bool is_duplicate) {
   } else {
     send(mqtt_publish | (is_duplicate ? 8U : 0U) | message.qos << 1U | (message.retain ? 1U : 0U),
          with_length(message.topic) + two_bytes(outgoing.id) + properties(properties_of(message)) +
-             number_text(message.number));
+             payload_of(message));
   }
 }
 

@@ -18,6 +18,7 @@ struct MqttMessage {
   std::uint32_t qos = 0;
   bool retain = false;
   std::uint32_t expiry = 0;  // seconds, in version 5; 0: none
+  bool is_empty = false;     // it has no payload, and arrives with the number 0
 };
 
 struct MqttSettings {

@@ -89,10 +89,19 @@ std::string packet(char first_byte, const std::string& body) {
   return std::string{first_byte, static_cast<char>(body.size())} + body;
 }
 
-// One connection for each reading, with its three packets in one write. The readings come faster
-// than the sessions commit, or while the other servers are lost.
-void report_without_waiting(TaskWorld& world) {
+// CONNECT, a retained reading and DISCONNECT.
+void report_in_one_write(TaskWorld& world, Node& server, std::uint64_t number) {
   using namespace std::string_literals;
+  Wire& wire = connect_workload(world.stage(), server, ConnectionKind::mqtt);
+  const std::string bytes = packet(0x10, "\0\4MQTT\4\2\0\0\0\4door"s) +
+                            packet(0x31, "\0\11home/door"s + number_text(number)) +
+                            packet('\xE0', {});
+  wire.from(0).send(world.now(), bytes);
+  world.stage().network.arm(wire);
+}
+
+// The readings come faster than the sessions commit, or while the other servers are lost.
+void report_without_waiting(TaskWorld& world) {
   Node& server = world.nodes().front();
   MqttDevice panel(world, {.id = "panel", .is_persistent = false, .filter = "home/door"});
   panel.server = &server;
@@ -104,12 +113,7 @@ void report_without_waiting(TaskWorld& world) {
   }
   std::vector<std::uint64_t> sent;
   for (std::uint64_t number = 1; number <= 8; ++number, panel.stay_connected()) {
-    Wire& wire = connect_workload(world.stage(), server, ConnectionKind::mqtt);
-    const std::string bytes = packet(0x10, "\0\4MQTT\4\2\0\0\0\4door"s) +
-                              packet(0x31, "\0\11home/door"s + number_text(number)) +
-                              packet('\xE0', {});
-    wire.from(0).send(world.now(), bytes);
-    world.stage().network.arm(wire);
+    report_in_one_write(world, server, number);
     sent.push_back(number);
     world.wait(milliseconds(has_outage ? 500 : 5 + draw(world, 40)));
   }
@@ -123,17 +127,29 @@ void report_without_waiting(TaskWorld& world) {
   require(read_retained(world)["home/door"] == sent.back(), "an earlier reading stays retained");
 }
 
-// The device replaces the command with its answer before the SUBACK has arrived.
-void replace_a_command_at_once(TaskWorld& world) {
+// For longer than a CONNECT may wait. Only the excess is lost.
+void report_too_often(TaskWorld& world) {
+  constexpr std::uint64_t readings = 1500;
+  MqttDevice(world, {.id = "first", .is_persistent = false}).report("home/other", 1, 1);
+  for (std::uint64_t number = 1; number <= readings; ++number) {
+    report_in_one_write(world, world.nodes().front(), number);
+    world.wait(milliseconds(15));
+  }
+  world.wait(seconds(11));
+  require(read_retained(world)["home/door"] > readings - 20, "an overload stops all readings");
+}
+
+// The device clears the command before the SUBACK has arrived.
+void clear_a_command_at_once(TaskWorld& world) {
   MqttDevice panel(world, {.id = "panel", .is_persistent = false});
   MqttDevice valve(world, {.id = "valve", .is_persistent = one_in(world, 2)});
   panel.report("home/valve", 1, 1);
   panel.disconnect();
   valve.connect();
   valve.try_subscribe("home/valve", static_cast<std::uint32_t>(draw(world, 2)));
-  valve.send({"home/valve", 2, static_cast<std::uint32_t>(draw(world, 2)), true});
+  valve.send({"home/valve", 0, static_cast<std::uint32_t>(draw(world, 2)), true, 0, true});
   valve.listen_until_silence();
-  require(valve.delivered == std::vector<std::uint64_t>{1, 2}, "a device misses its command");
+  require(valve.delivered == std::vector<std::uint64_t>{1, 0}, "a device misses its command");
   valve.disconnect();
 }
 
@@ -145,7 +161,8 @@ std::vector<Task> mqtt_sleeper_tasks() {
       {.name = "features/mqtt_expired_command", .play = oversleep},
       {.name = "features/mqtt_expired_in_election", .play = expire_after_an_election, .nodes = {3}},
       {.name = "features/mqtt_hasty_reports", .play = report_without_waiting, .nodes = {3, 1}},
-      {.name = "features/mqtt_hasty_answer", .play = replace_a_command_at_once, .nodes = {3, 1}},
+      {.name = "features/mqtt_hasty_overload", .play = report_too_often, .nodes = {3, 1}},
+      {.name = "features/mqtt_hasty_clearing", .play = clear_a_command_at_once, .nodes = {3, 1}},
   };
   for (Task& task : tasks) {
     task.has_random_faults = false;

@@ -32,6 +32,8 @@ class PendingConnect {
   Instant deadline() const { return deadline_; }
   // The client's previous connection has just opened or ended. Returns begins_at().
   Instant follow_predecessor() {
+    // Otherwise every connection of a long queue would expire just after it was submitted.
+    deadline_ = std::max(deadline_, context_.step.now + timeout_after_predecessor);
     return begins_at_ = std::max(begins_at_, context_.step.now + delay_after_predecessor);
   }
 
@@ -67,6 +69,7 @@ class PendingConnect {
 
  private:
   static constexpr Duration timeout = seconds(8);
+  static constexpr Duration timeout_after_predecessor = seconds(2);
   // Lets the session read the end of an abandoned connection, which must not replace a later one.
   static constexpr Duration delay_after_pause = milliseconds(250);
   // Lets that session read the packets that were sent without waiting for the CONNACK.
@@ -75,7 +78,7 @@ class PendingConnect {
   GatewayContext& context_;
   Connect request_;
   Instant begins_at_;
-  const Instant deadline_ = context_.step.now + timeout;
+  Instant deadline_ = context_.step.now + timeout;
   std::optional<Instant> first_retry_at_;
   bool is_submitted_ = false;
   std::optional<SessionGuess> guess_;
