@@ -35,6 +35,8 @@ struct ConsumerSettings {
   friend bool operator==(const ConsumerSettings&, const ConsumerSettings&) = default;
 };
 
+constexpr Duration ack_wait_default = seconds(30);
+
 struct ConsumerConfig {
   std::string durable_name;  // empty: ephemeral
   std::string name;          // as sent or from the subject; empty: one was made up
@@ -42,6 +44,7 @@ struct ConsumerConfig {
   DeliverPolicy deliver_policy = DeliverPolicy::all;
   std::uint64_t start_sequence = 0;
   std::optional<WallTime> start_time;
+  WrittenZone start_zone;
   AckPolicy ack_policy = AckPolicy::none;
   Duration ack_wait;
   std::int64_t max_deliver = -1;

@@ -23,9 +23,10 @@ constexpr std::array<std::string_view, 4> priority_policies = {"none", "overflow
                                                                "prioritized"};
 constexpr std::array<std::string_view, 3> actions = {"", "create", "update"};
 
-void write_time_if_set(JsonWriter& json, std::string_view key, std::optional<WallTime> time) {
+void write_time_if_set(JsonWriter& json, std::string_view key, std::optional<WallTime> time,
+                       WrittenZone zone = {}) {
   if (time.has_value()) {
-    json.text(key, go_time_text(*time));
+    json.text(key, go_time_text(*time, zone.minutes));
   }
 }
 
@@ -50,7 +51,7 @@ std::optional<ApiError> read_settled_request(std::string_view json, bool is_stri
       {"description", &config.description},
       {"deliver_policy", go_word(deliver_policies, config.deliver_policy)},
       {"opt_start_seq", &config.start_sequence},
-      {"opt_start_time", &config.start_time},
+      {"opt_start_time", GoZonedTime{&config.start_time, &config.start_zone.minutes}},
       {"ack_policy", go_word(ack_policies, config.ack_policy)},
       {"ack_wait", &config.ack_wait},
       {"max_deliver", GoInt{&config.max_deliver}},
@@ -123,7 +124,7 @@ void write_consumer_config(JsonWriter& json, std::string_view key, const Consume
   json.text_if_set("description", config.description);
   json.text("deliver_policy", word_of(deliver_policies, config.deliver_policy));
   json.number_if_set("opt_start_seq", config.start_sequence);
-  write_time_if_set(json, "opt_start_time", config.start_time);
+  write_time_if_set(json, "opt_start_time", config.start_time, config.start_zone);
   json.text("ack_policy", word_of(ack_policies, config.ack_policy));
   json.number_if_set("ack_wait", config.ack_wait.nanoseconds);
   json.number_if_set("max_deliver", config.max_deliver);

@@ -20,7 +20,6 @@ namespace {
 constexpr std::int64_t max_waiting_default = 512;
 constexpr std::int64_t max_ack_pending_default = 1000;
 constexpr std::size_t backoff_max = 1000;  // every answer about the consumer tells them
-constexpr Duration ack_wait_default = seconds(30);
 constexpr Duration inactive_threshold_default = seconds(5);  // of ephemerals
 
 using Refusal = std::optional<ApiError>;
@@ -414,6 +413,7 @@ std::optional<ApiError> check_update(const ConsumerConfig& now, ConsumerConfig& 
     wanted.deliver_policy = now.deliver_policy;
     wanted.start_sequence = now.start_sequence;
     wanted.start_time = now.start_time;
+    wanted.start_zone = now.start_zone;
   }
   if (action == ConsumerAction::create && wanted != now) {
     return api_errors::consumer_exists;

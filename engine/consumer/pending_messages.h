@@ -60,9 +60,12 @@ struct GivenUp {
 
 // How long the consumer waits for the ack of that delivery.
 inline Duration ack_timeout(const ConsumerConfig& config, std::uint32_t deliveries) {
-  return config.backoff.empty()
-             ? config.ack_wait
-             : config.backoff[std::min<std::size_t>(deliveries, config.backoff.size()) - 1];
+  if (config.backoff.empty()) {
+    return config.ack_wait;
+  }
+  const std::size_t step = std::min<std::size_t>(deliveries, config.backoff.size()) - 1;
+  // The first value takes the place of `ack_wait`, for which 0 means the default.
+  return step == 0 && config.backoff[0] == Duration() ? ack_wait_default : config.backoff[step];
 }
 
 // Without `since` and `nak_delay`.

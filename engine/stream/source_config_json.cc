@@ -30,7 +30,7 @@ SourceConfig read_source(const GoElements::Read& read) {
   const GoField fields[] = {
       {"name", &source.name},
       {"opt_start_seq", &source.start_sequence},
-      {"opt_start_time", &source.start_time},
+      {"opt_start_time", GoZonedTime{&source.start_time, &source.start_zone.minutes}},
       {"filter_subject", &source.filter},
       {"subject_transforms", &transforms},
       {"external", &external},
@@ -52,7 +52,7 @@ void write_source(JsonWriter& json, std::string_view key, const SourceConfig& so
   json.text("name", source.name);
   json.number_if_set("opt_start_seq", source.start_sequence);
   if (source.start_time.has_value()) {
-    json.text("opt_start_time", go_time_text(*source.start_time));
+    json.text("opt_start_time", go_time_text(*source.start_time, source.start_zone.minutes));
   }
   write_source_filters(json, source);
   write_source_external(json, source);

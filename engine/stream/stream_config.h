@@ -61,11 +61,20 @@ struct TransformConfig {
   friend bool operator==(const TransformConfig&, const TransformConfig&) = default;
 };
 
+// The zone in which a time was written. Terraform compares the text that it reads back with its
+// own. Configurations that differ only in this are equal.
+struct WrittenZone {
+  std::int16_t minutes = 0;  // ahead of UTC
+
+  friend bool operator==(WrittenZone, WrittenZone) { return true; }
+};
+
 // The origin of a mirror, or one source.
 struct SourceConfig {
   std::string name;
   std::uint64_t start_sequence = 0;
   std::optional<WallTime> start_time;
+  WrittenZone start_zone;
   std::string filter;
   std::vector<TransformConfig> transforms;
   bool is_external = false;   // in another account or domain, reached by the two prefixes

@@ -42,7 +42,8 @@ class GoDecoder {
   void operator()(GoInt whole) { read_signed(*whole.place, "int"); }
   void operator()(Duration* place) { read_signed(place->nanoseconds, "time.Duration"); }
   void operator()(std::uint64_t* place);
-  void operator()(std::optional<WallTime>* place);
+  void operator()(std::optional<WallTime>* place) { (*this)(GoZonedTime{place, nullptr}); }
+  void operator()(GoZonedTime time);
   void operator()(std::vector<std::string>* place) { read_list(*place, "[]string"); }
   void operator()(std::vector<Duration>* place) { read_list(*place, "[]time.Duration"); }
   void operator()(GoMap* place);
@@ -143,8 +144,8 @@ void GoDecoder::operator()(std::uint64_t* place) {
   }
 }
 
-void GoDecoder::operator()(std::optional<WallTime>* place) {
-  place->reset();
+void GoDecoder::operator()(GoZonedTime time) {
+  time.place->reset();
   if (reader_.peek() == JsonKind::null) {
     reader_.skip_value();
   } else if (reader_.peek() != JsonKind::string) {
@@ -152,7 +153,7 @@ void GoDecoder::operator()(std::optional<WallTime>* place) {
   } else {
     std::string text;
     reader_.read_string(text);
-    stopped_ = go_parse_time(text, place->emplace());
+    stopped_ = go_parse_time(text, time.place->emplace(), time.zone_minutes);
   }
 }
 

@@ -60,9 +60,15 @@ struct GoElements {
   std::function<void(const Read& read)> add;
 };
 
+// A time, and the zone in which it was written.
+struct GoZonedTime {
+  std::optional<WallTime>* place = nullptr;
+  std::int16_t* zone_minutes = nullptr;
+};
+
 using GoPlace =
     std::variant<bool*, std::string*, std::int32_t*, std::int64_t*, GoInt, std::uint64_t*,
-                 Duration*, std::optional<WallTime>*, std::vector<std::string>*,
+                 Duration*, std::optional<WallTime>*, GoZonedTime, std::vector<std::string>*,
                  std::vector<Duration>*, GoMap*, GoWord, const GoObject*, const GoElements*>;
 
 struct GoField {

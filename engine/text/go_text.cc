@@ -149,6 +149,23 @@ std::string go_time_text(WallTime time) {
   return text;
 }
 
+std::string go_time_text(WallTime time, std::int16_t zone_minutes) {
+  constexpr std::int64_t minutes_per_day = 1440;
+  constexpr std::int64_t shiftable_max =
+      std::numeric_limits<std::int64_t>::max() - minutes_per_day * 60 * per_second;
+  const std::int64_t minutes = zone_minutes < 0 ? -zone_minutes : zone_minutes;
+  if (minutes == 0 || minutes >= minutes_per_day || time.nanoseconds > shiftable_max ||
+      time.nanoseconds < -shiftable_max) {
+    return go_time_text(time);
+  }
+  std::string text = go_time_text(time + seconds(std::int64_t{zone_minutes} * 60));
+  text.back() = zone_minutes < 0 ? '-' : '+';
+  append_padded(text, minutes / 60, 2);
+  text.push_back(':');
+  append_padded(text, minutes % 60, 2);
+  return text;
+}
+
 std::string go_duration_text(Duration duration) {
   if (duration.nanoseconds == 0) {
     return "0s";

@@ -19,10 +19,13 @@ namespace rubus {
 
 // RFC3339Nano in UTC: "2026-11-23T04:12:38.80267Z", no trailing zeros.
 std::string go_time_text(WallTime time);
+// The same in the zone that is so many minutes ahead of UTC: "2026-11-23T06:12:38+02:00".
+std::string go_time_text(WallTime time, std::int16_t zone_minutes);
 
 // time.Parse(time.RFC3339Nano, text): its complaint, or empty. Times that do not fit (before 1677,
 // after 2262) become the first or last that does.
-std::string go_parse_time(std::string_view text, WallTime& time);
+std::string go_parse_time(std::string_view text, WallTime& time,
+                          std::int16_t* zone_minutes = nullptr);
 
 // The first time stands for Go's zero, 0001-01-01T00:00:00Z, and is written so.
 constexpr bool is_go_zero(WallTime time) {

@@ -63,7 +63,7 @@ class TimeReader {
  public:
   explicit TimeReader(std::string_view text) : text_(text), rest_(text) {}
 
-  std::string read(WallTime& time) {
+  std::string read(WallTime& time, std::int16_t* zone_minutes) {
     const std::int64_t year = number("2006", "");
     const std::int64_t month = number("01", "-");
     const std::int64_t day = number("02", "-");
@@ -84,6 +84,9 @@ class TimeReader {
     if (complaint_.empty()) {
       const std::int64_t days = days_since_1970(year, month, day);
       time = nearest_time(((days * 24 + hour) * 60 + minute) * 60 + second - zone, fraction);
+    }
+    if (zone_minutes != nullptr) {
+      *zone_minutes = static_cast<std::int16_t>(zone / 60);
     }
     return complaint_;
   }
@@ -173,8 +176,8 @@ std::int64_t take_unit(std::string_view& text) {
 
 }  // namespace
 
-std::string go_parse_time(std::string_view text, WallTime& time) {
-  return TimeReader(text).read(time);
+std::string go_parse_time(std::string_view text, WallTime& time, std::int16_t* zone_minutes) {
+  return TimeReader(text).read(time, zone_minutes);
 }
 
 bool go_parse_duration(std::string_view text, Duration& duration) {

@@ -262,6 +262,14 @@ TEST_F(Deliveries, a_nak_delay_grows_with_the_backoff) {
   EXPECT_EQ(messages_in(stage.wait(seconds(60))), 0U);
 }
 
+TEST_F(Deliveries, a_backoff_that_begins_with_0_leaves_time_for_the_first_ack) {
+  set_up(1, R"("backoff":[0,5000000000])");
+  EXPECT_EQ(messages_in(pull("100")), 1U);
+  EXPECT_EQ(messages_in(stage.wait(milliseconds(29'500))), 0U);
+  EXPECT_EQ(messages_in(stage.wait(seconds(1))), 1U);
+  EXPECT_EQ(messages_in(stage.wait(seconds(5))), 1U);
+}
+
 TEST_F(Deliveries, a_new_filter_releases_messages_of_an_interest_stream) {
   set_up(2, R"("filter_subject":"S.a")", R"(,"retention":"interest")");
   configure(R"("filter_subject":"S.b")");

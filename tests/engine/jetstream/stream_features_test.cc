@@ -225,5 +225,26 @@ TEST(Decimals, add_like_integers) {
   }
 }
 
+TEST(StartTimes, keep_the_zone_in_which_they_were_written) {
+  RestartableStage stage;
+  stage->add_stream("S");
+  const auto configure = [&stage](const std::string& action, const std::string& start) {
+    return stage->answer("$JS.API.CONSUMER.CREATE.S.C",
+                         R"({"stream_name":"S","config":{"durable_name":"C",)"
+                         R"("deliver_policy":"by_start_time",)" +
+                             start + "}}") +
+           stage->answer("$JS.API.STREAM." + action + ".M",
+                         R"({"name":"M","mirror":{"name":"S",)" + start + "}}");
+  };
+  const std::string start = R"("opt_start_time":"2020-03-01T10:00:00+02:00")";
+  EXPECT_EQ(count_of(configure("CREATE", start), start), 2U);
+  stage.restart();
+  EXPECT_TRUE(has(stage->answer("$JS.API.CONSUMER.INFO.S.C", ""), start));
+  EXPECT_TRUE(has(stage->answer("$JS.API.STREAM.INFO.M", ""), start));
+  // The same instant is no change.
+  const std::string replies = configure("UPDATE", R"("opt_start_time":"2020-03-01T08:00:00Z")");
+  EXPECT_EQ(count_of(replies, "opt_start_time"), 2U) << replies;
+}
+
 }  // namespace
 }  // namespace rubus::test

@@ -39,6 +39,22 @@ TEST(GoParseTime, knows_zones_and_long_fractions) {
   EXPECT_EQ(normal("2020-01-01T00:00:00.123456789123Z"), "2020-01-01T00:00:00.123456789Z");
 }
 
+TEST(GoParseTime, reports_the_zone_in_which_a_time_is_written_again) {
+  const auto in_its_zone = [](std::string_view text) {
+    WallTime time;
+    std::int16_t zone = 1;
+    EXPECT_EQ(go_parse_time(text, time, &zone), "");
+    return go_time_text(time, zone);
+  };
+  for (const char* const text :
+       {"2020-01-01T00:00:00+01:00", "2020-02-29T23:30:00.5-00:45", "2020-01-01T00:00:00Z"}) {
+    EXPECT_EQ(in_its_zone(text), text);
+  }
+  EXPECT_EQ(in_its_zone("2020-01-02T00:00:00+24:00"), "2020-01-01T00:00:00Z");
+  EXPECT_EQ(in_its_zone("9999-01-01T00:00:00+01:00"), "2262-04-11T23:47:16.854775807Z");
+  EXPECT_EQ(in_its_zone("0001-01-01T00:00:00-01:00"), "0001-01-01T00:00:00Z");
+}
+
 TEST(GoParseTime, takes_the_nearest_time_that_fits) {
   EXPECT_EQ(normal("0001-01-01T00:00:00Z"), "0001-01-01T00:00:00Z");
   EXPECT_EQ(normal("9999-01-01T00:00:00Z"), "2262-04-11T23:47:16.854775807Z");
