@@ -117,7 +117,6 @@ class JetStream {
   void on(Event& event) {
     pass_on(event);
   }
-  void on(LogFound& found);
   void on(StoreReady& ready);
   void on(MessagesRead& read);
   void on(CheckpointWanted& /*wanted*/) { wants_checkpoints_ = true; }

@@ -54,15 +54,6 @@ void JetStream::watch_cluster() {
   }
 }
 
-void JetStream::on(LogFound& found) {
-  if (found.checkpoint == 0 &&
-      std::ranges::all_of(found.parts, is_deferrable_part, &CheckpointPart::key)) {
-    found.parts.clear();  // the rows of an interrupted first snapshot
-    found.deferred.clear();
-  }
-  pass_on(found);
-}
-
 // A start finds all logs at once, and thousands of entries with each read.
 bool JetStream::prepare_for(const StoreEvent& event) {
   constexpr std::uint64_t work_per_log = 1200;

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "engine/consumer/progress_steps.h"
+#include "engine/jetstream/replication/transfer_progress.h"
 #include "engine/mqtt_state/protocol.h"
 #include "engine/stream/message_view.h"
 #include "engine/stream/publish_headers.h"
@@ -108,6 +109,7 @@ void StreamTail::add(const LogFound& found) {
   }
   std::ranges::copy_if(found.parts, std::back_inserter(parts_),
                        [](const CheckpointPart& part) { return part.key != raft_state_key; });
+  TransferProgress::take_from(parts_);
 }
 
 std::optional<StreamIdentity> StreamTail::first_identity() const {

@@ -93,7 +93,7 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     return DiskStatus::done;
   }
   if (op.action == DiskAction::create) {
-    if (used_bytes() + op.size > std::min(room_, quota_)) {
+    if (used_bytes() + op.size > room_ || quota_bytes() + op.size > quota_) {
       return DiskStatus::no_space;
     }
     files_[op.file] = {};
@@ -105,6 +105,9 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     return DiskStatus::not_found;
   }
   if (op.action == DiskAction::remove) {
+    if (garbage_bytes_.has_value()) {
+      *garbage_bytes_ += found->second.size;
+    }
     files_.erase(found);
   } else if (op.action == DiskAction::read) {
     done.bytes = Slice::copy_of(pool, read(op.file, op.offset, op.size));
@@ -125,9 +128,10 @@ DiskStatus SimDisk::write(const Asked& asked) {
   if (end > file.size && used_bytes() + end - file.size > room_) {
     return DiskStatus::no_space;
   }
-  if (end > file.size && used_bytes() + end - file.size > quota_) {
+  if (end > file.size && quota_bytes() + end - file.size > quota_) {
     return DiskStatus::sync_lacks_space;
   }
+  written_bytes_ += asked.bytes.size();
   if (is_chunked_ && !asked.bytes.empty()) {
     add_chunk(file, asked);
   }

@@ -71,6 +71,9 @@ class SimDisk {
   void set_room(std::uint64_t bytes) { room_ = bytes; }  // for all files together
   // A limit that free space does not show, and that an append meets only at its sync.
   void set_quota(std::uint64_t more_bytes) { quota_ = used_bytes() + more_bytes; }
+  // From the first call on, removed files count against the quota until the next, as on SeaweedFS.
+  void vacuum() { garbage_bytes_ = 0; }
+  std::uint64_t written_bytes() const { return written_bytes_; }
   // Reads that would bring this text end so, while all else works. `done` ends the fault.
   void fail_reads(DiskStatus status, std::string_view text = {}) {
     read_status_ = status;
@@ -122,6 +125,7 @@ class SimDisk {
   static void reload(File& file);
   Asked take_next();
   std::uint64_t used_bytes() const;
+  std::uint64_t quota_bytes() const { return used_bytes() + garbage_bytes_.value_or(0); }
   void tear_unit();
   void end_process();
   void do_in_part(const Asked& asked);
@@ -146,6 +150,8 @@ class SimDisk {
   std::uint64_t well_before_failure_ = 0;  // operations
   std::uint64_t room_ = usual_room;
   std::uint64_t quota_ = usual_room;
+  std::optional<std::uint64_t> garbage_bytes_;
+  std::uint64_t written_bytes_ = 0;
   DiskStatus read_status_ = DiskStatus::done;
   std::string unreadable_text_;
 };

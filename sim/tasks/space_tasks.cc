@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/base/text_number.h"
+#include "sim/tasks/memory_steps.h"
 #include "sim/tasks/task.h"
 
 namespace rubus::sim {
@@ -89,6 +90,67 @@ void snapshot_of_tiny_messages(TaskWorld& world) {
   store_all(world, world.store_bytes() - 200, [&] { return Publish{"A.x", size}; });
   absent.start_later(0);
   verify_on(world, absent.number(), "A");
+}
+
+// Fills nine tenths of the stores with small messages, and gives one follower an empty volume.
+Node& replace_a_full_volume(TaskWorld& world) {
+  const std::size_t size = 100 + world.random().below(400);
+  world.create_stream("A");
+  store_all(world, world.store_bytes() / 10 * 9, [&] { return Publish{"A.x", size}; });
+  Node& node = world.nodes()[(world.leader_of("A") + 1) % 3];
+  node.end(false);
+  node.lose_files();
+  node.start_later(0);
+  return node;
+}
+
+bool has_messages(TaskWorld& world, Node& node) {
+  return node.is_listening() && number_in(world.monitor(node, "/jsz?streams=true"), "last_seq") > 0;
+}
+
+// A sample would miss a few lost messages at the point where a transfer continued.
+void read_all_on(TaskWorld& world, std::uint32_t node) {
+  verify_on(world, node, "A");
+  add_consumer(world, "C", R"("ack_policy":"none","headers_only":true)");
+  consume(world, "C", number_in(world.api("STREAM.INFO.A"), "messages"), false);
+}
+
+// The source of each packed segment counts against the quota for a while, which closes the store.
+void refill_with_a_late_vacuum(TaskWorld& world) {
+  Node& node = replace_a_full_volume(world);
+  node.disk(0).set_quota(world.volume_bytes());
+  world.eventually(seconds(600), "a replaced volume does not refill", [&] {
+    node.disk(0).vacuum();
+    world.wait(seconds(30));
+    return has_messages(world, node);
+  });
+  node.disk(0).vacuum();
+  read_all_on(world, node.number());
+}
+
+// No process lasts for half of the transfer. The stream changes meanwhile.
+void refill_across_restarts(TaskWorld& world) {
+  Node& node = replace_a_full_volume(world);
+  for (const Node& other : world.nodes()) {
+    world.stage().network.set_rate(other.number(), node.number(), 2'000'000);
+  }
+  for (std::uint64_t restarts = 0;; ++restarts) {
+    require(restarts < 20, "a snapshot transfer starts from nothing after each restart");
+    const std::uint64_t until = node.disk(0).written_bytes() + world.store_bytes() / 3;
+    world.eventually(seconds(60), "a snapshot transfer stalls", [&] {
+      return node.disk(0).written_bytes() >= until || has_messages(world, node);
+    });
+    if (has_messages(world, node)) {
+      break;
+    }
+    node.end(one_in(world, 2));
+    if (one_in(world, 2)) {
+      world.api("STREAM.PURGE.A", R"({"seq":)" + number_text(100 * (restarts + 1)) + "}");
+      store_all(world, world.store_bytes() / 256, "A");
+    }
+    node.start_later(draw(world, 8'000'000));
+  }
+  read_all_on(world, node.number());
 }
 
 // In one stream, few large messages are replaced and many small ones stay.
@@ -383,6 +445,15 @@ std::vector<Task> space_tasks() {
       {.name = "space/mixed_sizes", .play = mixed_sizes, .nodes = {3, 1}},
       {.name = "space/tiny_messages", .play = tiny_messages, .nodes = {3, 1}},
       {.name = "space/packed_snapshot", .play = snapshot_of_tiny_messages, .nodes = {3}},
+      {.name = "space/late_vacuum",
+       .play = refill_with_a_late_vacuum,
+       .nodes = {3},
+       .store_mib = 16,
+       .configure = [](Scenario& scenario) { scenario.knobs.append_only = 1; }},
+      {.name = "space/refill_restarts",
+       .play = refill_across_restarts,
+       .nodes = {3},
+       .store_mib = 16},
       {.name = "space/trickle", .play = trickle, .nodes = {1}, .store_mib = 1024},
   };
   for (Task& task : tasks) {

@@ -112,6 +112,12 @@ void LocalReplicas::on(LogFound& found) {
     catalogue_.restore_cluster_id(found.vote.vote);
     return;
   }
+  receiver.restore(found.log, TransferProgress::take_from(found.parts));
+  if (found.checkpoint == 0 &&
+      std::ranges::all_of(found.parts, is_deferrable_part, &CheckpointPart::key)) {
+    found.parts.clear();  // the rows of an interrupted first snapshot
+    found.deferred.clear();
+  }
   const GroupId id = stored_group(found);
   if (id == GroupId()) {
     adoption.on(found);
@@ -507,6 +513,7 @@ void LocalReplicas::on(CheckpointRead& read) {
     return;
   }
   take_raft_state(read.parts);
+  TransferProgress::take_from(read.parts);
   if (read.is_damaged) {
     read.parts.clear();
   }

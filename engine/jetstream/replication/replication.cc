@@ -133,6 +133,7 @@ void Replication::begin(const StoreReady& ready) {
   catalogue_.begin();
   renew_metadata_allowance(groups_, *context_.step.options);
   replicas_.adoption.begin(ready);
+  replicas_.receiver.on(ready);
   note_offers();
   links_.introduce(groups_.self());
   context_.step.log(LogLevel::info, "JetStream recovered its store");

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/packed.h"
+#include "engine/jetstream/replication/transfer_progress.h"
 #include "engine/meta/shared_log.h"
 #include "engine/stream/index/index_checkpoint.h"
 
@@ -15,6 +16,10 @@ constexpr std::size_t head_size_bytes = 8;
 
 std::uint64_t wire_key(std::uint64_t key) {
   return is_deferrable_part(key) ? key & ~index_keys::second_generation : key;
+}
+
+bool is_local_key(std::uint64_t key) {
+  return key == raft_state_key || key == TransferProgress::key || key == index_keys::generation;
 }
 
 std::uint64_t packed_size(std::uint64_t number) {
@@ -37,9 +42,8 @@ SnapshotHeadWriter::SnapshotHeadWriter(std::span<const DeferredPart> stored,
   // Rows last, because each kind lies together on the disk.
   for (const bool wants_rows : {false, true}) {
     for (const DeferredPart& part : stored) {
-      const bool is_local = wants_rows
-                                ? (part.key & index_keys::second_generation) != generation
-                                : part.key == raft_state_key || part.key == index_keys::generation;
+      const bool is_local = wants_rows ? (part.key & index_keys::second_generation) != generation
+                                       : is_local_key(part.key);
       if (is_deferrable_part(part.key) == wants_rows && !is_local &&
           index_keys::purge_bound(part.key) == 0 &&
           !index_keys::is_purged(part.key, purged_below)) {

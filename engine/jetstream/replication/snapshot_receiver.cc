@@ -18,8 +18,9 @@ constexpr std::uint64_t resident_part_bytes_max = std::uint64_t{512} << 20U;
 constexpr std::uint64_t work_per_adopted_message = 40;
 
 // Drops take effect with a checkpoint. This one repeats the current state.
-void save_drops(const StreamHost& incoming, const RaftGroup& group, StoreWishes& store) {
-  SaveCheckpoint unchanged{group.log_id(), group.checkpoint().at.index, {}};
+void repeat_checkpoint(const StreamHost& incoming, const RaftGroup& group, StoreWishes& store,
+                       std::vector<CheckpointPart> parts = {}) {
+  SaveCheckpoint unchanged{group.log_id(), group.checkpoint().at.index, std::move(parts)};
   unchanged.is_compressed = incoming.stream().config().compression != Compression::none;
   store.list.emplace_back(std::move(unchanged));
 }
@@ -37,7 +38,7 @@ void make_space(std::uint64_t known_until, const StreamHost& incoming, RaftGroup
     return;  // a damaged log stays untouched as long as possible
   }
   drop_all_but(kept, group.log_id(), store);
-  save_drops(incoming, group, store);
+  repeat_checkpoint(incoming, group, store);
 }
 
 // The follower has to know which sequences the snapshot has before it has read the staged rows.
@@ -63,6 +64,12 @@ void complete_old_summaries(const SortedMap<std::uint64_t, std::uint16_t>& row_c
 
 }  // namespace
 
+void SnapshotReceiver::restore(LogId log, const TransferProgress& progress) {
+  if (progress.sequence != 0 && !is_replicated_memory_log(log)) {
+    saved_[log] = progress;
+  }
+}
+
 void SnapshotReceiver::on(const BacklogChanged& changed) {
   groups_.set_store_behind(changed.is_high);
   for (const auto& [id, transfer] : transfers_) {
@@ -81,6 +88,10 @@ void SnapshotReceiver::sweep() {
   erase_if(transfers_, [this](const auto& each) {
     const RaftGroup* const group = groups_.find(each.first);
     return group == nullptr || group->commit() >= each.second.at.index;
+  });
+  erase_if(saved_, [this](const auto& each) {
+    const RaftGroup* const group = groups_.find_by_log(each.first);
+    return group == nullptr || group->commit() >= each.second.index;
   });
   charge_memory();
 }
@@ -114,22 +125,33 @@ std::uint64_t SnapshotReceiver::known_until(GroupId group) const {
   return host != nullptr ? host->committed() : unloaded != unloaded_.end() ? unloaded->second : 0;
 }
 
+// Up to the last message written, a later checkpoint of the same leader has no message that the
+// earlier one lacked.
+void SnapshotReceiver::begin(const SnapshotArrived& arrived, Transfer& transfer) {
+  const Transfer earlier = std::exchange(transfer, {});
+  transfer.at = arrived.at;
+  transfer.adopted = arrived.at.index >= earlier.at.index ? earlier.adopted : 0;
+  transfer.unsaved_gaps = earlier.unsaved_gaps;
+  const RaftGroup& group = *groups_.find(arrived.group);
+  if (const auto saved = saved_.find(group.log_id());
+      saved != saved_.end() && saved->second.term == group.term() &&
+      saved->second.index <= arrived.at.index &&
+      saved->second.log_end <= group.log().last().index) {
+    transfer.adopted = std::max(transfer.adopted, saved->second.sequence);
+  }
+}
+
 void SnapshotReceiver::on(SnapshotArrived& arrived) {
   Transfer& transfer = transfers_[arrived.group];
   if (arrived.offset == 0) {
-    // Up to the last message written, a later checkpoint has no message that the earlier one
-    // lacked.
-    const bool continues = arrived.at.index >= transfer.at.index;
-    const Transfer earlier = std::exchange(transfer, {});
-    transfer.at = arrived.at;
-    transfer.adopted = continues ? earlier.adopted : 0;
-    transfer.unsaved_gaps = earlier.unsaved_gaps;
+    begin(arrived, transfer);
   }
   bool is_valid = transfer.at == arrived.at && transfer.offset == arrived.offset;
   transfer.offset += arrived.bytes.size();
+  const bool has_messages = transfer.stream != nullptr;
   if (is_valid) {
-    is_valid = transfer.stream == nullptr ? take_head(arrived.group, transfer, arrived.bytes)
-                                          : take_messages(arrived.group, transfer, arrived.bytes);
+    is_valid = has_messages ? take_messages(arrived.group, transfer, arrived.bytes)
+                            : take_head(arrived.group, transfer, arrived.bytes);
   }
   if (!is_valid) {
     context_.step.log(LogLevel::error,
@@ -138,6 +160,8 @@ void SnapshotReceiver::on(SnapshotArrived& arrived) {
                           "compare the versions and accounts of the servers");
   } else if (arrived.is_last) {
     install(arrived.group, transfer);
+  } else if (has_messages) {
+    save_progress(arrived.group, transfer);
   }
   if (!is_valid || arrived.is_last) {
     transfers_.erase(arrived.group);
@@ -245,12 +269,6 @@ bool SnapshotReceiver::take_messages(GroupId group, Transfer& transfer, const Sl
   const MessageTable& wanted = transfer.stream->stream().messages();
   const LogId log = groups_.log_of(group);
   StoreWishes& store = *context_.step.store;
-  // The store records each gap as a drop, and the last checkpoint must not be left with them all.
-  if (transfer.unsaved_gaps > context_.step.options->work_per_step / 16 &&
-      !is_replicated_memory_log(log)) {
-    transfer.unsaved_gaps = 0;
-    save_drops(*transfer.stream, *groups_.find(group), store);
-  }
   PackReader reader(bytes.view());
   while (!reader.failed() && !reader.is_done()) {
     const std::uint64_t sequence = reader.number();
@@ -263,6 +281,22 @@ bool SnapshotReceiver::take_messages(GroupId group, Transfer& transfer, const Sl
     }
   }
   return !reader.failed();
+}
+
+// The store records each gap as a drop, and the last checkpoint must not be left with them all.
+// That is the only reason to touch a damaged log.
+void SnapshotReceiver::save_progress(GroupId id, Transfer& transfer) {
+  const RaftGroup& group = *groups_.find(id);
+  const bool is_damaged = is_store_damaged_ && !group.is_whole();
+  if (is_replicated_memory_log(group.log_id()) ||
+      (is_damaged && transfer.unsaved_gaps <= context_.step.options->work_per_step / 16)) {
+    return;
+  }
+  transfer.unsaved_gaps = 0;
+  const TransferProgress progress{group.term(), transfer.at.index, transfer.adopted,
+                                  group.log().last().index};
+  saved_[group.log_id()] = progress;
+  repeat_checkpoint(*transfer.stream, group, *context_.step.store, {progress.encode()});
 }
 
 void SnapshotReceiver::install(GroupId group, Transfer& transfer) {

@@ -15,6 +15,7 @@
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/host/stream_host.h"
 #include "engine/jetstream/replication/snapshot_head.h"
+#include "engine/jetstream/replication/transfer_progress.h"
 #include "engine/links/member_links.h"
 #include "engine/raft/group_table.h"
 
@@ -28,6 +29,9 @@ class SnapshotReceiver {
                    MemberLinks& links)
       : context_(context), streams_(streams), groups_(groups), links_(links) {}
 
+  // At start, what the group's checkpoint says of an interrupted transfer.
+  void restore(LogId log, const TransferProgress& progress);
+  void on(const StoreReady& ready) { is_store_damaged_ = !ready.damage.empty(); }
   void on(SnapshotArrived& arrived);
   void on(const BacklogChanged& changed);
   // The group has another leader, or is gone.
@@ -58,12 +62,14 @@ class SnapshotReceiver {
   };
 
   std::uint64_t known_until(GroupId group) const;
+  void begin(const SnapshotArrived& arrived, Transfer& transfer);
   bool take_head(GroupId group, Transfer& transfer, const Slice& bytes);
   void unload(GroupId group);
   void stage_rows(GroupId group, Transfer& transfer, std::vector<CheckpointPart>& parts);
   bool build(GroupId group, Transfer& transfer);
   void tell_known_messages(GroupId group, const Transfer& transfer);
   bool take_messages(GroupId group, Transfer& transfer, const Slice& bytes);
+  void save_progress(GroupId group, Transfer& transfer);
   void install(GroupId group, Transfer& transfer);
   void charge_memory();
 
@@ -73,6 +79,8 @@ class SnapshotReceiver {
   MemberLinks& links_;
   SortedMap<GroupId, Transfer> transfers_;
   SortedMap<GroupId, std::uint64_t> unloaded_;  // with their last committed sequence
+  SortedMap<LogId, TransferProgress> saved_;
+  bool is_store_damaged_ = false;
   MemoryCharge memory_{context_.step.memory, MemoryUse::queues};
 };
 
