@@ -153,6 +153,26 @@ void clear_a_command_at_once(TaskWorld& world) {
   valve.disconnect();
 }
 
+// A hub asks for a device's state before the SUBACK has arrived.
+void subscribe_and_ask(TaskWorld& world) {
+  MqttDevice hub(world, {.id = "hub", .is_persistent = one_in(world, 2)});
+  MqttDevice lamp(world, {.id = "lamp", .is_persistent = false, .filter = "home/ask"});
+  hub.server = &world.nodes()[world.random().below(3)];
+  lamp.server = &world.nodes()[(hub.server->number() + 1 + world.random().below(2)) % 3];
+  lamp.subscribe();
+  hub.connect();
+  world.wait(milliseconds(draw(world, 200)));
+  hub.try_subscribe("home/state", static_cast<std::uint32_t>(draw(world, 2)));
+  hub.send({"home/ask", 1, 0, false});
+  lamp.listen_for(1);
+  lamp.send({"home/state", 2, 1, false});
+  lamp.await_replies();
+  hub.listen_until_silence();
+  require(hub.delivered == std::vector<std::uint64_t>{2}, "a hub misses the answer to its request");
+  hub.disconnect();
+  lamp.disconnect();
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_sleeper_tasks() {
@@ -171,6 +191,14 @@ std::vector<Task> mqtt_sleeper_tasks() {
       scenario.knobs.disk_us = 20'000;
     };
   }
+  tasks.push_back({.name = "features/mqtt_hasty_request",
+                   .play = subscribe_and_ask,
+                   .nodes = {3},
+                   .has_random_faults = false,
+                   .configure = [](Scenario& scenario) {
+                     use_mqtt(scenario);
+                     scenario.knobs.peer_latency_us = 20'000;
+                   }});
   return tasks;
 }
 

@@ -106,11 +106,11 @@ void Gateway::on_event(Event& event) {
     }
   } else if (std::holds_alternative<BatchEnded>(event.notice)) {
     context_.uplink.end_batch();
-    asking_ = Asking::nothing;
+    set_asking(Asking::nothing);
   } else if (std::holds_alternative<Welcome>(event.notice)) {
     if (asking_ != Asking::less) {  // otherwise the repeated batch narrows the new channel too
       told_wants_all_.reset();
-      asking_ = Asking::nothing;
+      set_asking(Asking::nothing);
     }
     for (const auto& [number, each] : links_) {
       each->on_new_channel();
@@ -118,7 +118,6 @@ void Gateway::on_event(Event& event) {
   } else if (const auto* const live = std::get_if<Live>(&event.notice)) {
     const ConnectionKey& publisher = live->live.publisher;
     const Link* const own = publisher.gateway == context_.id ? find(publisher.connection) : nullptr;
-    context_.may_miss_next_live = told_wants_all_ == false || asking_ == Asking::more;
     context_.live.on_live(*live, own == nullptr ? nullptr : own->client(), context_.unstored);
     context_.uplink.acknowledge();
   } else if (const auto* const unstored = std::get_if<Unstored>(&event.notice)) {
@@ -143,6 +142,11 @@ void Gateway::on_event(Event& event) {
     // This server closed the connection to shut down, and the client has moved.
     submit({event.connection, Disconnect()}, false);
   }
+}
+
+void Gateway::set_asking(Asking asking) {
+  asking_ = asking;
+  context_.may_miss_next_live = told_wants_all_ == false || asking == Asking::more;
 }
 
 // For the commands that no link waits for.
@@ -391,7 +395,7 @@ void Gateway::begin_batch() {
   }
   if (context_.is_ordered && std::exchange(told_wants_all_, wants_all) != wants_all) {
     submit({0, Listen{wants_all}}, true);
-    asking_ = wants_more ? Asking::more : (wants_all ? Asking::nothing : Asking::less);
+    set_asking(wants_more ? Asking::more : (wants_all ? Asking::nothing : Asking::less));
     batch.insert(0, context_.commands.front().bytes);
   }
   if (std::exchange(context_.lazy_commands, 0) > 0) {

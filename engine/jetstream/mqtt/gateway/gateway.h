@@ -40,6 +40,7 @@ class Gateway {
   bool is_ready(PendingCommand& command);
   void check_registration();
   void begin_batch();
+  void set_asking(Asking asking);
   void submit(const Command& command, bool is_first);
   void set_degraded(bool is_now);
   bool has_local_work() const;

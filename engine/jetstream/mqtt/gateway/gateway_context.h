@@ -59,7 +59,7 @@ struct GatewayContext {
   Instant connects_begin_at = {};  // after a pause; the same for later ones, to keep their order
   SortedMap<std::pair<std::string_view, ConnectionNumber>, Link*> unopened = {};  // by client id
   std::size_t listeners = 0;        // links that need every Live event
-  bool may_miss_next_live = false;  // the present one was sent before the gateway asked for all
+  bool may_miss_next_live = false;  // the coordinator has not agreed to send all of them
 
   // See ADR 87.
   bool is_degraded = false;

@@ -101,6 +101,7 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
     } else if (std::holds_alternative<Subscribe>(action) ||
                std::holds_alternative<Unsubscribe>(action)) {
       subscriptions_.on_outcome(result);
+      update_publishing();
     }
   }
   discharge(pending.memory_bytes());
@@ -412,10 +413,15 @@ void Link::on_local_command(const PendingCommand& pending, const Action& action)
 
 // ---- publishing ---------------------------------------------------------------------------------
 
+// Whether a QoS 0 message has to queue behind the link's commands.
+bool Link::may_overtake() const {
+  return !is_local() && (may_overtake_queue_ || replies_.may_overtake_streams() ||
+                         subscriptions_.may_miss_answer());
+}
+
 void Link::update_publishing() {
   pending_publishes_ = local_publishes_ + (is_local() ? 0 : submitted_publishes_);
-  is_direct_ = pending_publishes_ == 0 &&
-               (is_local() || !(may_overtake_queue_ || replies_.may_overtake_streams()));
+  is_direct_ = pending_publishes_ == 0 && !may_overtake();
   if (pending_publishes_ == 0 && client_ != nullptr) {
     client_->on_link_progress();
   }

@@ -27,6 +27,7 @@ class Link final : public mqtt::SessionLink {
   }
   void subscribe(const StateSubscription& subscription, bool sends_retained) {
     subscriptions_.subscribe(subscription, sends_retained, is_local());
+    is_direct_ = is_direct_ && !may_overtake();
     wake_at(subscriptions_.wake_at());
   }
   void unsubscribe(std::string_view filter) { subscriptions_.unsubscribe(filter, is_local()); }
@@ -93,6 +94,7 @@ class Link final : public mqtt::SessionLink {
   }
   std::uint64_t backlog() const { return commands_.bytes() - replies_.stalled_bytes(); }
   void publish_locally(const StateMessage& message, std::uint16_t packet_id);
+  bool may_overtake() const;
   void update_publishing();
   void open(bool is_present, const std::vector<StateSubscription>& subscriptions);
   void open_locally();

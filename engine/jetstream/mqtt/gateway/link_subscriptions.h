@@ -26,6 +26,11 @@ class LinkSubscriptions {
   void set_listening(bool is_wanted);
   // Whether some of its messages come from the queue of a persistent session.
   bool has_queue() const { return has_queue_; }
+  // Whether the answer to a PUBLISH could pass the coordinator before this subscription does.
+  bool may_miss_answer() const {
+    return unanswered_ > 0 && context_.has_peers &&
+           (context_.may_miss_next_live || context_.listeners == 0);
+  }
   RetainedFetches& fetches() { return fetches_; }
 
   void open(bool is_persistent, const std::vector<StateSubscription>& stored);
