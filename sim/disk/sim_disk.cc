@@ -112,7 +112,7 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
   } else if (op.action == DiskAction::read) {
     done.bytes = Slice::copy_of(pool, read(op.file, op.offset, op.size));
   } else if (op.action == DiskAction::truncate) {
-    truncate(op.file, op.size);
+    shorten(op.file, op.size);
     sync(found->second);
   } else if (op.action == DiskAction::reload) {
     reload(found->second);
@@ -269,6 +269,7 @@ std::uint64_t SimDisk::size_of(DiskFile file) const {
 }
 
 void SimDisk::flip_bit(DiskFile file, std::uint64_t bit) {
+  is_damaged_ = true;
   const std::uint64_t byte = bit / 8;
   std::string& page = files_.at(file)
                           .pages.try_emplace(byte / page_bytes, std::string(page_bytes, '\0'))
@@ -277,7 +278,7 @@ void SimDisk::flip_bit(DiskFile file, std::uint64_t bit) {
   place = static_cast<char>(static_cast<unsigned char>(place) ^ (1U << bit % 8));
 }
 
-void SimDisk::truncate(DiskFile name, std::uint64_t size) {
+void SimDisk::shorten(DiskFile name, std::uint64_t size) {
   File& file = files_.at(name);
   file.size = std::min(file.size, size);
   file.stale.erase(file.stale.lower_bound(size), file.stale.end());
@@ -294,6 +295,7 @@ void SimDisk::truncate(DiskFile name, std::uint64_t size) {
 }
 
 void SimDisk::roll_back(DiskFile name, std::uint64_t page) {
+  is_damaged_ = true;
   File& file = files_.at(name);
   const auto older = file.older.find(page);
   if (older != file.older.end()) {
@@ -382,7 +384,7 @@ void SimDisk::lose_power() {
     file.forgotten.clear();
     const std::uint64_t synced = std::exchange(file.synced_size, {}).value_or(file.size);
     if (synced < file.size && random_.below(2) == 0) {
-      truncate(name, synced + random_.below(file.size - synced));
+      shorten(name, synced + random_.below(file.size - synced));
     }
   }
 }

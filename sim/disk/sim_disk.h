@@ -56,7 +56,10 @@ class SimDisk {
 
   // The next write is acknowledged and done elsewhere, or not at all.
   enum class WriteFault : std::uint8_t { none, lost, misdirected };
-  void spoil_next_write(WriteFault fault) { write_fault_ = fault; }
+  void spoil_next_write(WriteFault fault) {
+    write_fault_ = fault;
+    is_damaged_ = true;
+  }
   // The next operation of this kind ends so, or the one that many behind it.
   void fail_next(DiskAction action, DiskStatus status, std::uint64_t behind = 0) {
     failure_ = {action, status};
@@ -78,17 +81,28 @@ class SimDisk {
   void fail_reads(DiskStatus status, std::string_view text = {}) {
     read_status_ = status;
     unreadable_text_ = text;
+    is_damaged_ = true;
   }
   void fill() { room_ = used_bytes(); }
   void empty() { room_ = usual_room; }
   void flip_bit(DiskFile file, std::uint64_t bit);
   void overwrite(DiskFile file, std::uint64_t offset, std::string_view bytes) {
     write(files_.at(file), offset, bytes);
+    is_damaged_ = true;
   }
-  void truncate(DiskFile file, std::uint64_t size);
-  void lose_file(DiskFile file) { files_.erase(file); }
+  void truncate(DiskFile file, std::uint64_t size) {
+    shorten(file, size);
+    is_damaged_ = true;
+  }
+  void lose_file(DiskFile file) {
+    files_.erase(file);
+    is_damaged_ = true;
+  }
   // The page is again what it was before it was last written.
   void roll_back(DiskFile file, std::uint64_t page);
+
+  // Whether a fault may ever have changed or hidden synced data.
+  bool is_damaged() const { return is_damaged_; }
 
   std::vector<DiskFile> files() const;
   std::vector<std::uint64_t> pages_of(DiskFile file) const;  // that were ever written
@@ -126,6 +140,7 @@ class SimDisk {
   Asked take_next();
   std::uint64_t used_bytes() const;
   std::uint64_t quota_bytes() const { return used_bytes() + garbage_bytes_.value_or(0); }
+  void shorten(DiskFile name, std::uint64_t size);
   void tear_unit();
   void end_process();
   void do_in_part(const Asked& asked);
@@ -138,6 +153,7 @@ class SimDisk {
   bool may_overtake_ = false;
   bool is_out_ = false;
   bool is_mount_lost_ = false;
+  bool is_damaged_ = false;
   std::uint64_t quarantines_ = 0;
   std::uint64_t quarantined_bytes_ = 0;
   std::uint64_t torn_unit_ = 0;

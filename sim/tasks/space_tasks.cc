@@ -93,8 +93,7 @@ void snapshot_of_tiny_messages(TaskWorld& world) {
 }
 
 // Fills nine tenths of the stores with small messages, and gives one follower an empty volume.
-Node& replace_a_full_volume(TaskWorld& world) {
-  const std::size_t size = 100 + world.random().below(400);
+Node& replace_a_full_volume(TaskWorld& world, std::size_t size) {
   world.create_stream("A");
   store_all(world, world.store_bytes() / 10 * 9, [&] { return Publish{"A.x", size}; });
   Node& node = world.nodes()[(world.leader_of("A") + 1) % 3];
@@ -117,7 +116,7 @@ void read_all_on(TaskWorld& world, std::uint32_t node) {
 
 // The source of each packed segment counts against the quota for a while, which closes the store.
 void refill_with_a_late_vacuum(TaskWorld& world) {
-  Node& node = replace_a_full_volume(world);
+  Node& node = replace_a_full_volume(world, 30 + world.random().below(60));
   node.disk(0).set_quota(world.volume_bytes());
   world.eventually(seconds(600), "a replaced volume does not refill", [&] {
     node.disk(0).vacuum();
@@ -130,7 +129,7 @@ void refill_with_a_late_vacuum(TaskWorld& world) {
 
 // No process lasts for half of the transfer. The stream changes meanwhile.
 void refill_across_restarts(TaskWorld& world) {
-  Node& node = replace_a_full_volume(world);
+  Node& node = replace_a_full_volume(world, 100 + world.random().below(400));
   for (const Node& other : world.nodes()) {
     world.stage().network.set_rate(other.number(), node.number(), 2'000'000);
   }
@@ -448,7 +447,7 @@ std::vector<Task> space_tasks() {
       {.name = "space/late_vacuum",
        .play = refill_with_a_late_vacuum,
        .nodes = {3},
-       .store_mib = 16,
+       .store_mib = 8,
        .configure = [](Scenario& scenario) { scenario.knobs.append_only = 1; }},
       {.name = "space/refill_restarts",
        .play = refill_across_restarts,

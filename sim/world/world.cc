@@ -199,7 +199,19 @@ void World::on_step(Node& node, std::uint32_t shard, const ShardStep& step) {
   for (Check* check : stage_.checks) {
     check->on_step(node.number(), step);
   }
+  check_corruption_reports(node.disk(shard), step);
   errands_.run(node, shard, step.output);
+}
+
+// A replica fetches a message that it lacks from another, so no client would notice the loss.
+void World::check_corruption_reports(const SimDisk& disk, const ShardStep& step) {
+  has_damaged_disk_ = has_damaged_disk_ || disk.is_damaged();
+  for (const LogLine& line : step.output.logs) {
+    if (!has_damaged_disk_ && (line.text.find("is corrupt on") != std::string::npos ||
+                               line.text.find("found corrupt data") != std::string::npos)) {
+      stage_.violate("no disk was damaged, but a server logs: " + line.text);
+    }
+  }
 }
 
 void World::record(const Node& node, const ShardStep& step) {

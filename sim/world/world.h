@@ -46,6 +46,7 @@ class World {
   void start_nodes();
   void play_steps_from(std::size_t first);
   void on_step(Node& node, std::uint32_t shard, const ShardStep& step);
+  void check_corruption_reports(const SimDisk& disk, const ShardStep& step);
   void record(const Node& node, const ShardStep& step);
   void tell_of(const Node& node, std::uint32_t shard, const ShardStep& step);
 
@@ -88,6 +89,7 @@ class World {
   std::optional<RecordingWriter> recorder_;
   std::uint32_t recorded_epoch_ = 0;
   Digest chain_;
+  bool has_damaged_disk_ = false;
 };
 
 RunResult run_scenario(const Scenario& scenario, const RunOptions& options);
