@@ -36,6 +36,10 @@ std::string trouble_at(DiskFile file, std::uint64_t offset, std::uint64_t size,
   return text.append(": ").append(what);
 }
 
+std::string missing_segment(std::uint32_t number) {
+  return name_of({DiskFileKind::segment, number}) + " is missing. " + std::string(restore_advice);
+}
+
 std::string reason_of(const DiskDone& done) {
   if (done.report == nullptr || done.report->trouble.empty()) {
     return {};

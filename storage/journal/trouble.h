@@ -20,6 +20,8 @@ inline constexpr std::string_view restore_advice =
     "A cluster node recovers from the other servers once a majority is intact. On a standalone "
     "server, restore a backup, or stop the server and run 'rubus repair DIR'";
 
+std::string missing_segment(std::uint32_t number);
+
 // What the shell said of it, in brackets; empty if it said nothing.
 std::string reason_of(const DiskDone& done);
 

@@ -119,8 +119,7 @@ void Recovery::begin_survey(std::vector<StoreEvent>& events) {
     for (std::uint64_t number = range.first; number <= range.last; ++number) {
       const auto segment = static_cast<std::uint32_t>(number);
       if (!ledger_.segments().all().contains(segment) && !settings_.passes_over_damage) {
-        fail(name_of(segment_file(segment)) + std::string(" is missing. ").append(restore_advice),
-             events);
+        fail(missing_segment(segment), events);
         return;
       }
     }
@@ -140,6 +139,13 @@ void Recovery::end_survey(std::vector<StoreEvent>& events) {
   }
   if (!survey_.refusal().empty()) {
     fail(survey_.refusal(), events);
+    return;
+  }
+  // A preallocated segment may be missing as long as no later one was written.
+  if (const std::uint32_t missing = missing_tail_segment(ledger_.segments(), known_);
+      missing != 0 && survey_.end().number != 0 && survey_.end().place.segment > missing &&
+      !settings_.passes_over_damage) {
+    fail(missing_segment(missing), events);
     return;
   }
   scan_.set_identity(survey_.identity());
