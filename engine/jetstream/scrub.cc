@@ -16,6 +16,11 @@ constexpr Duration round_min = seconds(86'400);
 constexpr std::uint32_t piece_bytes = std::uint32_t{256} << 10U;
 constexpr int empty_streams_max = 100;  // passed over at a time
 
+// A snapshot lists messages that its leader has deleted since, and therefore has not sent.
+bool is_catching_up(const StreamLog& log, Instant now) {
+  return !log.is_leader() && log.has_leader() && !log.is_current_at(now - interval);
+}
+
 }  // namespace
 
 void Scrub::begin() {
@@ -58,14 +63,14 @@ void Scrub::go_on() {
 }
 
 void Scrub::on_read(const MessagesRead& read, std::uint64_t last) {
-  next_at_ = context_.step.now + (read.damaged != 0 ? beside_damage : interval);
-  if (read.damaged != 0) {
-    next_ = read.damaged + 1;
-    if (StreamHost* const home = streams_.find(read.log)) {
-      home->replica().damaged().note(read.damaged);
-    }
-  } else {
+  next_at_ = context_.step.now + interval;
+  StreamHost* const home = streams_.find(read.log);
+  if (read.damaged == 0) {
     next_ = read.messages.empty() ? last + 1 : read.messages.back().sequence + 1;
+  } else if (home != nullptr && !is_catching_up(home->log(), context_.step.now)) {
+    next_at_ = context_.step.now + beside_damage;
+    next_ = read.damaged + 1;
+    home->replica().damaged().note(read.damaged);
   }
 }
 

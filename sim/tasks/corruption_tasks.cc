@@ -307,6 +307,23 @@ void lose_writes_after_a_stop(TaskWorld& world) {
   require(number_in(world.api("STREAM.INFO.A"), "messages") >= 3, "a stop hides lost writes");
 }
 
+// The snapshot lists messages that the leader has dropped since. The world fails the run if the
+// scrub reports them as corrupt.
+void scrub_during_a_catch_up(TaskWorld& world) {
+  world.create_stream("A", R"(,"max_msgs":2000)");
+  move_leader(world, "A", 0);
+  Node& follower = world.nodes()[2];  // the client is not behind its slow link
+  follower.end(false);
+  publish_many(world, long_subjects("A", 1), 12'000, 500);
+  world.stage().network.set_rate(0, 2, 50'000);
+  follower.start_later(0);
+  world.wait(milliseconds(500 + draw(world, 3000)));
+  publish_many(world, long_subjects("A", 1), 2000, 500);
+  world.wait(seconds(30));
+  world.stage().network.set_rate(0, 2, 5'000'000);
+  wait_for_replicas(world, "A");
+}
+
 }  // namespace
 
 std::vector<Task> corruption_tasks() {
@@ -342,6 +359,11 @@ std::vector<Task> corruption_tasks() {
           {.name = "copies/corrupt_leader",
            .play = fill_a_follower_from_a_corrupt_leader,
            .nodes = {3},
+           .has_random_faults = false},
+          {.name = "copies/corrupt_false_alarm",
+           .play = scrub_during_a_catch_up,
+           .nodes = {3},
+           .store_mib = 64,
            .has_random_faults = false},
           {.name = "copies/lost_writes",
            .play = lose_synced_writes,
