@@ -180,6 +180,10 @@ std::string QuorumRecovery::plan_stream(StoredLogs& store, GroupId group,
     return "LOST, this server has no copy; it stays offline until you delete it";
   }
   Replica& replica = found->second;
+  if (const std::uint64_t index = replica.tail.remove_replaced_entries(store, replica.log)) {
+    replica.last_index = index - 1;
+    rewrites_.emplace_back().emplace_back(DropSuffix{replica.log, replica.last_index, 1});
+  }
   assign(group, stream, replica);
   if (is_replicated_memory_log(replica.log)) {
     return "EMPTY, its messages were in memory";
@@ -208,8 +212,9 @@ std::string QuorumRecovery::plan_stream(StoredLogs& store, GroupId group,
 }
 
 // A lost end can have held the copies or the checkpoint for which older segments were deleted.
+// An interrupted snapshot has dropped messages of the old state, and added others.
 std::string QuorumRecovery::describe_messages(const Log& log, const Replica& replica) const {
-  if (!has_lost_end_) {
+  if (!has_lost_end_ && !replica.tail.has_received_snapshot()) {
     return "kept up to sequence " + number_text(log.last_sequence);
   }
   const std::unique_ptr<OfflineStream> replayed = replica.tail.replay(blocks_);

@@ -10,6 +10,7 @@
 #include "engine/mqtt_state/protocol.h"
 #include "engine/stream/message_view.h"
 #include "engine/stream/publish_headers.h"
+#include "io/disk/stored_logs.h"
 
 namespace rubus::io {
 
@@ -104,12 +105,28 @@ class StreamTail::Deletions {
 };
 
 void StreamTail::add(const LogFound& found) {
-  if (found.checkpoint == 0) {
-    return;  // any parts are those of an interrupted first snapshot
-  }
   std::ranges::copy_if(found.parts, std::back_inserter(parts_),
                        [](const CheckpointPart& part) { return part.key != raft_state_key; });
-  TransferProgress::take_from(parts_);
+  has_received_snapshot_ = TransferProgress::take_from(parts_).index != 0;
+  if (found.checkpoint == 0) {
+    parts_.clear();  // the rows of an interrupted first snapshot
+  }
+}
+
+std::uint64_t StreamTail::remove_replaced_entries(StoredLogs& store, LogId log) {
+  StoredLogs::Messages stored;
+  std::uint64_t next = 0;
+  const auto replaced = std::ranges::find_if(entries_, [&](const StoredEntry& entry) {
+    if (entry.sequence != 0 && entry.sequence >= next) {
+      next = entry.sequence;
+      stored = store.read(log, next);
+    }
+    const auto found = stored.find(entry.sequence);
+    return found != stored.end() && found->second.view() != entry.bytes.view();
+  });
+  const std::uint64_t index = replaced == entries_.end() ? 0 : replaced->index;
+  entries_.erase(replaced, entries_.end());
+  return index;
 }
 
 std::optional<StreamIdentity> StreamTail::first_identity() const {

@@ -13,6 +13,8 @@
 
 namespace rubus::io {
 
+class StoredLogs;
+
 class StreamTail {
  public:
   // Replaces the entries after index `after`.
@@ -27,6 +29,11 @@ class StreamTail {
 
   void add(const LogFound& found);
   void add(const StoredEntry& entry) { entries_.push_back(entry); }
+  // Whether a snapshot may have removed or replaced messages before it was installed.
+  bool has_received_snapshot() const { return has_received_snapshot_; }
+  // Removes the entries from the first one whose message a snapshot has replaced, which proves that
+  // it was never committed. Returns its index, or 0.
+  std::uint64_t remove_replaced_entries(StoredLogs& store, LogId log);
 
   // The newest one. A leader logs a configuration only after the meta group has committed it.
   std::optional<StreamConfig> config() const;
@@ -55,6 +62,7 @@ class StreamTail {
 
   std::vector<CheckpointPart> parts_;
   std::vector<StoredEntry> entries_;
+  bool has_received_snapshot_ = false;
 };
 
 }  // namespace rubus::io

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/base/text_number.h"
 #include "io/repair/quorum_recovery.h"
 #include "sim/tasks/memory_steps.h"
 #include "sim/tasks/task.h"
@@ -43,12 +44,13 @@ void lead_from_first_server(TaskWorld& world) {
   move_leader(world, "A", 0);
 }
 
-void recover_first_server(TaskWorld& world) {
+// Returns the report.
+std::string recover_first_server(TaskWorld& world) {
   for (Node& node : world.nodes()) {
     node.end(draw(world, 2) == 0);
   }
   run_recover(world.nodes()[0], draw(world, 20));
-  run_recover(world.nodes()[0], -1);
+  std::string report = run_recover(world.nodes()[0], -1);
   const bool is_last_late = one_in(world, 3);
   for (Node& node : world.nodes()) {
     if (node.number() != 0) {
@@ -64,6 +66,7 @@ void recover_first_server(TaskWorld& world) {
                      });
   }
   wait_for_replicas(world, "A");
+  return report;
 }
 
 // The survivor logs a deletion that cannot commit, and then more messages.
@@ -220,6 +223,41 @@ void interrupt_a_snapshot(TaskWorld& world) {
   world.verify("A");
 }
 
+// A snapshot has replaced the survivor's uncommitted messages, but was not installed.
+void recover_amid_a_snapshot(TaskWorld& world) {
+  Nodes& nodes = world.nodes();
+  world.create_stream("A");
+  lead_from_first_server(world);
+  store_messages(world, "A.x", 20);
+  world.wait(seconds(1));
+  nodes[1].end(true);
+  nodes[2].end(true);
+  for (int count = 0; count < 5; ++count) {
+    world.ask("A.uncommitted", "x");
+  }
+  world.wait(milliseconds(200));
+  nodes[0].end(false);
+  for (const std::uint32_t other : {1U, 2U}) {
+    nodes[other].start_later(0);
+    world.stage().network.set_rate(other, 0, 500'000);
+  }
+  world.wait(seconds(5));
+  for (int round = 0; round < 60; ++round) {
+    store_messages(world, "A.x", 100);
+  }
+  world.wait(seconds(10));
+  const std::uint64_t until = nodes[0].disk(0).written_bytes() + 1'500'000;
+  nodes[0].start_later(0);
+  world.eventually(seconds(30), "the follower gets no snapshot",
+                   [&] { return nodes[0].disk(0).written_bytes() >= until; });
+  const std::string report = recover_first_server(world);
+  const std::string last = number_text(number_in(world.api("STREAM.INFO.A"), "last_seq"));
+  require(mentions(report, "up to sequence " + last + ";"), "the report overstates: " + report);
+  const Frame answer =
+      world.request("$JS.API.STREAM.MSG.GET.A", R"({"last_by_subj":"A.uncommitted"})");
+  require(!mentions(answer.payload(), "A.x"), "a filter selects a message of another subject");
+}
+
 std::vector<Task> recover_tasks() {
   return {
       {.name = "uncommitted_deletion", .play = recover_after_uncommitted_deletion},
@@ -229,6 +267,7 @@ std::vector<Task> recover_tasks() {
       {.name = "corrupt_message", .play = recover_with_a_corrupt_message},
       {.name = "during_update", .play = recover_during_update},
       {.name = "interrupted_snapshot", .play = interrupt_a_snapshot},
+      {.name = "amid_a_snapshot", .play = recover_amid_a_snapshot},
   };
 }
 

@@ -17,30 +17,6 @@ namespace {
 constexpr std::uint64_t resident_part_bytes_max = std::uint64_t{512} << 20U;
 constexpr std::uint64_t work_per_adopted_message = 40;
 
-// Drops take effect with a checkpoint. This one repeats the current state.
-void repeat_checkpoint(const StreamHost& incoming, const RaftGroup& group, StoreWishes& store,
-                       std::vector<CheckpointPart> parts = {}) {
-  SaveCheckpoint unchanged{group.log_id(), group.checkpoint().at.index, std::move(parts)};
-  unchanged.is_compressed = incoming.stream().config().compression != Compression::none;
-  store.list.emplace_back(std::move(unchanged));
-}
-
-// What the snapshot lacks was deleted by committed entries. The follower frees that space first,
-// because its disk or memory may not hold the old and the new messages together.
-void make_space(std::uint64_t known_until, const StreamHost& incoming, RaftGroup& group,
-                StoreWishes& store) {
-  const MessageTable& kept = incoming.stream().messages();
-  if (kept.next(known_until + 1) < kept.end()) {
-    group.expect_snapshot_messages();
-  }
-  if (!group.is_whole() && group.can_store_messages() &&
-      !is_replicated_memory_log(group.log_id())) {
-    return;  // a damaged log stays untouched as long as possible
-  }
-  drop_all_but(kept, group.log_id(), store);
-  repeat_checkpoint(incoming, group, store);
-}
-
 // The follower has to know which sequences the snapshot has before it has read the staged rows.
 void complete_old_summaries(const SortedMap<std::uint64_t, std::uint16_t>& row_counts,
                             std::vector<CheckpointPart>& parts) {
@@ -160,7 +136,7 @@ void SnapshotReceiver::on(SnapshotArrived& arrived) {
                           "compare the versions and accounts of the servers");
   } else if (arrived.is_last) {
     install(arrived.group, transfer);
-  } else if (has_messages) {
+  } else if (has_messages && saves_after_piece(arrived.group, transfer)) {
     save_progress(arrived.group, transfer);
   }
   if (!is_valid || arrived.is_last) {
@@ -247,9 +223,25 @@ bool SnapshotReceiver::build(GroupId group, Transfer& transfer) {
                  last_shared(host->stream().messages(), transfer.stream->stream().messages()));
   }
   transfer.known_until = std::max(transfer.known_until, transfer.adopted);
-  make_space(transfer.known_until, *transfer.stream, *groups_.use(group), *context_.step.store);
+  make_space(group, transfer);
   tell_known_messages(group, transfer);
   return true;
+}
+
+// What the snapshot lacks was deleted by committed entries. The follower frees that space first,
+// because its disk or memory may not hold the old and the new messages together.
+void SnapshotReceiver::make_space(GroupId id, Transfer& transfer) {
+  RaftGroup& group = *groups_.use(id);
+  const MessageTable& kept = transfer.stream->stream().messages();
+  if (kept.next(transfer.known_until + 1) < kept.end()) {
+    group.expect_snapshot_messages();
+  }
+  if (!group.is_whole() && group.can_store_messages() &&
+      !is_replicated_memory_log(group.log_id())) {
+    return;  // a damaged log stays untouched as long as possible
+  }
+  drop_all_but(kept, group.log_id(), *context_.step.store);
+  save_progress(id, transfer);
 }
 
 void SnapshotReceiver::tell_known_messages(GroupId group, const Transfer& transfer) {
@@ -285,18 +277,25 @@ bool SnapshotReceiver::take_messages(GroupId group, Transfer& transfer, const Sl
 
 // The store records each gap as a drop, and the last checkpoint must not be left with them all.
 // That is the only reason to touch a damaged log.
+bool SnapshotReceiver::saves_after_piece(GroupId id, const Transfer& transfer) const {
+  const RaftGroup& group = *groups_.find(id);
+  return !is_replicated_memory_log(group.log_id()) &&
+         (!is_store_damaged_ || group.is_whole() ||
+          transfer.unsaved_gaps > context_.step.options->work_per_step / 16);
+}
+
+// Repeats the current checkpoint, with which drops take effect.
 void SnapshotReceiver::save_progress(GroupId id, Transfer& transfer) {
   const RaftGroup& group = *groups_.find(id);
-  const bool is_damaged = is_store_damaged_ && !group.is_whole();
-  if (is_replicated_memory_log(group.log_id()) ||
-      (is_damaged && transfer.unsaved_gaps <= context_.step.options->work_per_step / 16)) {
-    return;
+  SaveCheckpoint unchanged{group.log_id(), group.checkpoint().at.index, {}};
+  unchanged.is_compressed = transfer.stream->stream().config().compression != Compression::none;
+  if (!is_replicated_memory_log(group.log_id())) {
+    TransferProgress& progress = saved_[group.log_id()];
+    progress = {group.term(), transfer.at.index, transfer.adopted, group.log().last().index};
+    unchanged.parts.push_back(progress.encode());
   }
+  context_.step.store->list.emplace_back(std::move(unchanged));
   transfer.unsaved_gaps = 0;
-  const TransferProgress progress{group.term(), transfer.at.index, transfer.adopted,
-                                  group.log().last().index};
-  saved_[group.log_id()] = progress;
-  repeat_checkpoint(*transfer.stream, group, *context_.step.store, {progress.encode()});
 }
 
 void SnapshotReceiver::install(GroupId group, Transfer& transfer) {

@@ -67,9 +67,11 @@ class SnapshotReceiver {
   void unload(GroupId group);
   void stage_rows(GroupId group, Transfer& transfer, std::vector<CheckpointPart>& parts);
   bool build(GroupId group, Transfer& transfer);
+  void make_space(GroupId id, Transfer& transfer);
   void tell_known_messages(GroupId group, const Transfer& transfer);
   bool take_messages(GroupId group, Transfer& transfer, const Slice& bytes);
-  void save_progress(GroupId group, Transfer& transfer);
+  bool saves_after_piece(GroupId id, const Transfer& transfer) const;
+  void save_progress(GroupId id, Transfer& transfer);
   void install(GroupId group, Transfer& transfer);
   void charge_memory();
 
