@@ -1,7 +1,6 @@
 // The append-only journal, and page-aligned flushes of the in-place journal.
 #include <gtest/gtest.h>
 
-#include <array>
 #include <string>
 
 #include "tests/storage/store_world.h"
@@ -178,14 +177,11 @@ TEST(InPlace, a_missing_segment_that_no_superblock_lists_yet_is_noticed) {
   StoreWorld world(1, small_store());
   world.open();
   publish(world, 1);
-  const std::array<DiskFile, 2> superblocks{
-      {{DiskFileKind::superblock, 0}, {DiskFileKind::superblock, 1}}};
-  const DiskFile written = superblocks[1];
+  const DiskFile written{DiskFileKind::superblock, 1};
   const std::string early = world.disk().read(written, 0, world.disk().size_of(written));
   publish(world, static_cast<int>(3 * small_store().segment_bytes / 128));
-  for (const DiskFile file : superblocks) {
-    world.disk().overwrite(file, 0, early);
-  }
+  world.disk().overwrite({DiskFileKind::superblock, 0}, 0, early);
+  world.disk().overwrite(written, 0, early);
   world.disk().lose_file({DiskFileKind::segment, 2});
   world.expect_damage();
   world.crash(false, 0);
