@@ -26,14 +26,20 @@ class Scrub {
   void go_on();
 
  private:
-  void on_read(const MessagesRead& read, std::uint64_t last);
+  struct Position {
+    std::uint32_t stream = 0;  // its number; 0: a new round begins
+    std::uint64_t next = 1;
+    std::uint64_t last = UINT64_MAX;  // later messages wait for the next round
+    int rereads = 0;                  // while the follower catches up
+  };
+
+  void on_read(const MessagesRead& read);
 
   JetStreamContext& context_;
   StreamTable& streams_;
   Instant next_at_ = Instant::never();
   Instant round_began_;
-  std::uint32_t stream_ = 0;  // number of the one that is read; 0: a new round begins
-  std::uint64_t next_ = 1;    // message
+  Position at_;
 };
 
 }  // namespace rubus

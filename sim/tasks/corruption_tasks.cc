@@ -324,6 +324,30 @@ void scrub_during_a_catch_up(TaskWorld& world) {
   wait_for_replicas(world, "A");
 }
 
+// A follower has a corrupt message in A, behind a stream that never stops growing. If its disk is
+// full, it stays behind in that stream, which then has a corrupt message too.
+void scrub_past_a_busy_stream(TaskWorld& world) {
+  const bool is_full = one_in(world, 2);
+  world.create_stream("L");
+  world.request("L.a", std::string(is_full ? fragile_payload : "").append(40'000, 'x'));
+  world.create_stream("A");
+  store_fragile_messages(world, 1, 40'000);
+  move_leader(world, "L", 0);
+  move_leader(world, "A", 1);
+  Node& follower = world.nodes()[2];
+  follower.end(false);
+  corrupt_fragile_messages(follower);
+  follower.start_later(0);
+  if (is_full) {
+    follower.disk(0).fill();
+  }
+  for (const Instant end = world.now() + seconds(90); world.now() < end;) {
+    world.send({"L.a", "", "", "reading"});
+    world.wait(milliseconds(200));
+  }
+  require(holds_fragile_payload(follower.disk(0)), "the scrub does not get past a busy stream");
+}
+
 }  // namespace
 
 std::vector<Task> corruption_tasks() {
@@ -362,6 +386,11 @@ std::vector<Task> corruption_tasks() {
            .has_random_faults = false},
           {.name = "copies/corrupt_false_alarm",
            .play = scrub_during_a_catch_up,
+           .nodes = {3},
+           .store_mib = 64,
+           .has_random_faults = false},
+          {.name = "copies/corrupt_scrub",
+           .play = scrub_past_a_busy_stream,
            .nodes = {3},
            .store_mib = 64,
            .has_random_faults = false},
