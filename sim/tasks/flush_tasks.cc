@@ -1,5 +1,6 @@
 // Slow disks: the flushes and waits of synchronous publishers, and removals that outrun commits.
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -63,8 +64,10 @@ void four_clients(TaskWorld& world) {
   const std::uint64_t flushes = publish_synchronously(world, 4, 300).flushes;
   const std::uint64_t quorum = world.nodes().size() / 2 + 1;
   require(flushes <= quorum * 90, "300 messages caused " + number_text(flushes) + " flushes");
-  require(!mentions(world.api("STREAM.INFO.S"), R"("current":false)"),
-          "a replica that flushes lazily is reported as outdated");
+  world.wait(microseconds(3 * disk_us));  // the last commit may not have needed an eager follower
+  const std::string info = world.api("STREAM.INFO.S");
+  require(!mentions(info, R"("current":false)"),
+          "a replica that flushes lazily is reported as outdated: " + info);
 }
 
 void lone_publisher(TaskWorld& world) {
@@ -238,6 +241,45 @@ void pull_after_async_writes(TaskWorld& world) {
           "a pull does not see an acknowledged write");
 }
 
+// One no_wait pull lists the last values while the sensors keep reporting.
+void list_busy_sensors(TaskWorld& world) {
+  constexpr std::uint64_t sensors = 5;
+  const bool rolls_up = one_in(world, 2);
+  world.create_stream("A",
+                      rolls_up ? R"(,"allow_rollup_hdrs":true)" : R"(,"max_msgs_per_subject":1)");
+  const auto report = [&](std::uint64_t sensor) {
+    world.send({"A." + number_text(sensor), "",
+                rolls_up ? "NATS/1.0\r\nNats-Rollup: sub\r\n\r\n" : "", "reading"});
+  };
+  const auto report_for = [&](Duration time) {
+    for (const Instant end = world.now() + time; world.now() < end;) {
+      report(world.random().below(sensors));
+      world.wait(microseconds(draw(world, disk_us)));
+    }
+  };
+  for (std::uint64_t sensor = 0; sensor < sensors; ++sensor) {
+    report(sensor);
+  }
+  world.subscribe("list");
+  for (int round = 0; round < 10; ++round) {
+    const std::string name = "C" + number_text(round);
+    const std::string policy = one_in(world, 4) ? "all" : "last_per_subject";
+    add_consumer(
+        world, name,
+        R"("ack_policy":"explicit","filter_subject":"A.*","deliver_policy":")" + policy + '"');
+    report_for(microseconds(1 + draw(world, 2 * disk_us)));
+    world.send(
+        {"$JS.API.CONSUMER.MSG.NEXT.A." + name, "list", "", R"({"batch":99,"no_wait":true})"});
+    report_for(milliseconds(200));
+    std::set<std::string> subjects;
+    for (const Frame& frame : world.take_received()) {
+      subjects.insert(frame.subject);
+    }
+    require(subjects.erase("list") == 1, "a no_wait pull does not end");
+    require(subjects.size() == sensors, "a listing omits a sensor");
+  }
+}
+
 void poll_faster_than_flushes(TaskWorld& world) {
   world.create_stream("S", R"(,"persist_mode":"async","max_msgs_per_subject":1)");
   world.api("CONSUMER.CREATE.S.W", R"({"stream_name":"S","config":{"ack_policy":"none"}})");
@@ -360,6 +402,7 @@ std::vector<Task> flush_tasks() {
       {.name = "flushes/steady_purges", .play = copy_behind_steady_purges, .nodes = {1, 3}},
       {.name = "flushes/replaced_object", .play = download_a_replaced_object, .nodes = {1, 3}},
       {.name = "flushes/async_pull", .play = pull_after_async_writes, .nodes = {1}},
+      {.name = "flushes/busy_sensors", .play = list_busy_sensors, .nodes = {1, 3}},
       {.name = "flushes/polling", .play = poll_faster_than_flushes, .nodes = {1}},
       {.name = "flushes/many_deletions", .play = copy_behind_many_deletions, .nodes = {1, 3}},
       {.name = "flushes/markers", .play = markers_after_a_restart, .nodes = {1, 3}},

@@ -189,9 +189,12 @@ std::uint64_t MessageFeed::prune_displaced() {
     }
     retry_after({});
   }
-  // With persist_mode async, a message that is not committed yet was acknowledged already.
-  is_delayed_ = is_delayed_ ||
-                (home_.stream().config().is_async && consumer_.left() > 0 && !sees_all_committed());
+  // A listing must not end before the successor of a skipped value. With persist_mode async, any
+  // message that is not committed yet was acknowledged already.
+  if (!is_delayed_ && consumer_.left() > 0) {
+    is_delayed_ =
+        home_.stream().config().is_async ? !sees_all_committed() : home_.committed() < skipped_for_;
+  }
   if (order_ == nullptr || consumer_.left() == 0) {
     read_ahead_.clear();
   }
