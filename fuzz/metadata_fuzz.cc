@@ -1,11 +1,13 @@
-// Node announcements, metadata entries and checkpoints, and saved message ids: any bytes are either
-// rejected or give a value that survives being written and read again.
+// Node announcements, metadata entries and checkpoints, saved message ids and transfer progress:
+// any bytes are either rejected or give a value that survives being written and read again.
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "engine/jetstream/catalogue/greeting.h"
 #include "engine/jetstream/catalogue/memory_report.h"
 #include "engine/jetstream/catalogue/node_report.h"
+#include "engine/jetstream/replication/transfer_progress.h"
 #include "engine/meta/catalogue.h"
 #include "engine/meta/catalogue_decoder.h"
 #include "engine/stream/duplicate_window.h"
@@ -25,9 +27,19 @@ void check_checkpoint(const Catalogue& catalogue) {
       "a checkpoint keeps the feature level");
 }
 
+void check_transfer_progress(std::string_view input) {
+  std::vector<CheckpointPart> parts{{TransferProgress::key, std::string(input)}};
+  const CheckpointPart written = TransferProgress::take_from(parts).encode();
+  law(parts.empty(), "even malformed progress is removed from its checkpoint");
+  parts.push_back(written);
+  law(TransferProgress::take_from(parts).encode().bytes == written.bytes,
+      "saved progress comes back");
+}
+
 }  // namespace
 
 void run_target(std::string_view input) {
+  check_transfer_progress(input);
   if (const std::optional<Greeting> greeting = read_greeting(input)) {
     const std::optional<Greeting> again = read_greeting(greeting_frame(*greeting));
     law(again.has_value() && again->supported_level == greeting->supported_level &&
