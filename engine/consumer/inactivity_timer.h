@@ -1,7 +1,7 @@
 // InactivityTimer: decides when a consumer has been unused for its `inactive_threshold`.
 //
 // Nothing reports that a client has unsubscribed, so the timer polls, and counts from the first
-// poll that finds no client. Unless postponed, it expires at most a quarter of the threshold late.
+// poll that finds no client. Unless postponed, it expires at most one interval late.
 #pragma once
 
 #include <algorithm>
@@ -16,6 +16,10 @@ class InactivityTimer {
   void on_activity(Instant now, bool has_client) {
     idle_from_ = now;
     had_client_ = has_client;
+  }
+
+  Duration idle_time(Instant now) const {
+    return had_client_ ? Duration() : std::max(now - idle_from_, Duration());
   }
 
   // A client may exist that cannot be seen yet. All calls together add at most a minute.
@@ -37,7 +41,8 @@ class InactivityTimer {
     if (threshold <= Duration()) {
       return Instant::never();
     }
-    return had_client_ ? idle_from_ + threshold / 4 : expires_at(threshold);
+    const Duration interval = std::min(threshold / 4, seconds(5));
+    return had_client_ ? idle_from_ + interval : expires_at(threshold);
   }
 
  private:

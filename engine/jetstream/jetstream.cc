@@ -525,7 +525,7 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
   }
   // A message that the stream never had is not worth an answer.
   if (subject->sequence.has_value() && *subject->sequence <= home->stream().last_sequence()) {
-    if (!host->load_for_ack(*subject)) {
+    if (home->holds_requests() || !host->load_for_ack(*subject)) {
       wait_with(*home, streams, publish, &JetStream::on_acknowledgement);
       return true;
     }
@@ -551,7 +551,7 @@ bool JetStream::on_flow_answer(AccountStreams& streams, const PublishCommand& pu
   if (host == nullptr) {
     return false;
   }
-  if (home->is_busy()) {
+  if (home->is_busy() || home->holds_requests()) {
     wait_with(*home, streams, publish, &JetStream::on_flow_answer);
     return true;
   }

@@ -49,14 +49,16 @@ class FollowerProgress {
     return in_flight_.size() >= settings.in_flight_messages_max / 2 ||
            in_flight_bytes_ >= settings.message_bytes_max;
   }
-  // It lags only because the leader lets it flush lazily.
-  bool is_flushing_lazily(const RaftContext& context) const {
-    return lazy_until > match && context.now < lazy_since + context.settings.election_timeout;
+  // It has been sent all that is committed, and lags only by a recent or lazy flush.
+  bool keeps_up(std::uint64_t commit, const RaftContext& context) const {
+    return state == State::streaming && next > commit &&
+           context.now < awaited_since_ + context.settings.election_timeout;
   }
 
   void note_sent(std::uint64_t last, std::uint64_t bytes, Instant now) {
     sent = now;
     if (state == State::streaming) {
+      awaited_since_ = in_flight_.empty() ? now : awaited_since_;
       in_flight_.push_back({last, bytes});
       in_flight_bytes_ += bytes;
       next = last + 1;
@@ -71,7 +73,8 @@ class FollowerProgress {
   bool may_be_in_transit(const RaftContext& context) const {
     return pulse_after_bulk != 0 && !context.has_answered_pulse(id, pulse_after_bulk);
   }
-  void note_match(std::uint64_t index) {
+  void note_match(std::uint64_t index, Instant now) {
+    awaited_since_ = index > match ? now : awaited_since_;
     match = std::max(match, index);
     next = std::max(next, match + 1);
     auto open = in_flight_.begin();
@@ -94,12 +97,23 @@ class FollowerProgress {
     }
     in_flight_.resize(kept);
   }
+  // A learner has caught up when the entries of one round took no longer than an election (4.2.1).
+  // Under steady writes a slow disk never manages that, so later rounds may take longer.
+  void end_round(std::uint64_t last, const RaftContext& context) {
+    constexpr std::uint32_t strict_rounds = 10;
+    const Duration limit = context.settings.election_timeout * (++rounds_ > strict_rounds ? 8 : 1);
+    // In an idle group the next round is empty, and no reply would ever end it.
+    has_caught_up = match == last || context.now <= round_began + limit;
+    round_end = last;
+    round_began = context.now;
+  }
   // A voter that cannot vote yet would leave the others without a quorum if the leader failed.
   bool is_ready_to_vote() const { return has_caught_up && is_counted; }
   // A learner that had caught up has to do so again.
   void lose_match(std::uint64_t last, Instant now) {
     match = 0;
     has_caught_up = false;
+    rounds_ = 0;
     round_end = last;
     round_began = now;
   }
@@ -130,14 +144,12 @@ class FollowerProgress {
   std::uint64_t abandoned_until = 0;
 
   std::uint64_t lazy_until = 0;  // the last urgent message that it was sent as a lazy one
-  Instant lazy_since;            // when it fell behind for that reason, or last advanced
   bool needs_hurry = false;      // nothing urgent has followed that message
   Instant overdue_at;            // when it last delayed a commit
 
   Snapshot snapshot;  // while in that state
   std::uint64_t offset = 0;
 
-  // A learner has caught up when the entries of one round took no longer than an election (4.2.1).
   bool has_caught_up = false;
   std::uint64_t round_end;
   Instant round_began;
@@ -149,6 +161,8 @@ class FollowerProgress {
   };
   std::vector<Sent> in_flight_;
   std::uint64_t in_flight_bytes_ = 0;
+  Instant awaited_since_;  // when it fell behind, or last advanced
+  std::uint32_t rounds_ = 0;
 };
 
 }  // namespace rubus

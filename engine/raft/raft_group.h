@@ -170,8 +170,8 @@ class RaftGroup {
   // Of a leader: the member is reachable, and has the log up to `index` on its disk.
   bool has_synced(MemberId member, std::uint64_t index) const;
   bool has_synced_majority(std::span<const MemberId> members, std::uint64_t index) const;
-  bool is_flushing_lazily(const FollowerProgress& follower) const {
-    return follower.is_flushing_lazily(context_);
+  bool keeps_up(const FollowerProgress& follower) const {
+    return follower.keeps_up(commit(), context_);
   }
   // Entries that are certain, as the leader last said, and that the application has not seen.
   std::uint64_t lag() const { return follower_.lag(); }

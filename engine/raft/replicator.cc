@@ -51,8 +51,7 @@ void Replicator::on(MemberId from, const AppendReply& reply) {
   if (std::max(reply.index, reply.held) > log_.last_index()) {
     return;  // no follower can have more of this log than its leader
   }
-  follower->lazy_since = reply.index > follower->match ? context_.now : follower->lazy_since;
-  follower->note_match(reply.index);
+  follower->note_match(reply.index, context_.now);
   if (reply.held > reply.index) {
     follower->note_held(reply.held);
   }
@@ -62,12 +61,7 @@ void Replicator::on(MemberId from, const AppendReply& reply) {
     follower->change(ProgressState::streaming, follower->match + 1);
   }
   if (!follower->has_caught_up && follower->match >= follower->round_end) {
-    // In an idle group the next round is empty, and no reply would ever end it.
-    follower->has_caught_up =
-        follower->match == log_.last_index() ||
-        context_.now <= follower->round_began + context_.settings.election_timeout;
-    follower->round_end = log_.last_index();
-    follower->round_began = context_.now;
+    follower->end_round(log_.last_index(), context_);
   }
 }
 
@@ -176,7 +170,6 @@ void Replicator::send(FollowerProgress& to, std::vector<RaftEntry> entries) {
     bytes += entry.size() + raft_entry_overhead;
     if (entry.is_urgent && is_lazy && entry.sequence != 0) {
       entry.is_urgent = false;
-      to.lazy_since = to.lazy_until > to.match ? to.lazy_since : context_.now;
       to.lazy_until = entry.at.index;
       to.needs_hurry = true;
     } else if (entry.is_urgent) {

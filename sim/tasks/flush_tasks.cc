@@ -64,7 +64,6 @@ void four_clients(TaskWorld& world) {
   const std::uint64_t flushes = publish_synchronously(world, 4, 300).flushes;
   const std::uint64_t quorum = world.nodes().size() / 2 + 1;
   require(flushes <= quorum * 90, "300 messages caused " + number_text(flushes) + " flushes");
-  world.wait(microseconds(3 * disk_us));  // the last commit may not have needed an eager follower
   const std::string info = world.api("STREAM.INFO.S");
   require(!mentions(info, R"("current":false)"),
           "a replica that flushes lazily is reported as outdated: " + info);

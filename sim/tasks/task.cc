@@ -98,6 +98,7 @@ std::vector<Task> all_tasks() {
                           stop_tasks,
                           deletion_tasks,
                           cumulative_ack_tasks,
+                          steady_traffic_tasks,
                           address_tasks,
                           scaling_tasks}) {
     const std::vector<Task> tasks = list();

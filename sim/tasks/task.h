@@ -40,6 +40,7 @@ std::vector<Task> copy_tasks();
 std::vector<Task> corruption_tasks();
 std::vector<Task> deletion_tasks();
 std::vector<Task> cumulative_ack_tasks();
+std::vector<Task> steady_traffic_tasks();
 std::vector<Task> durability_tasks();
 std::vector<Task> fairness_tasks();
 std::vector<Task> feature_tasks();

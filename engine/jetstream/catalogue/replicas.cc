@@ -16,8 +16,7 @@ Replica follower_of(const RaftGroup& group, const FollowerProgress& each, Instan
   const std::uint64_t last = group.log().last().index;
   Replica replica;
   replica.id = each.id;
-  replica.is_current =
-      (each.match + 1 >= group.commit() || group.is_flushing_lazily(each)) && each.match > 0;
+  replica.is_current = (each.match + 1 >= group.commit() || group.keeps_up(each)) && each.match > 0;
   replica.silence = each.match == 0 ? Duration() : now - group.heard_at(each);
   replica.lag = last - std::min(last, each.match);
   return replica;

@@ -23,6 +23,9 @@ bool may_time_out(StreamReplica& home) {
 // The relays need this long to send what they have held.
 constexpr Duration held_requests_within = seconds(1);
 
+// The next leader continues a longer one, or abandoned consumers would pile up to their limit.
+constexpr Duration idle_time_min = seconds(1);
+
 // Includes one pending message.
 constexpr std::uint64_t consumer_fixed_bytes = 3328;
 
@@ -219,6 +222,11 @@ void ConsumerHost::begin_serving() {
   if (PackReader reader(consumer_->handover()); !reader.is_done()) {
     pulls_.read_pin(reader);
     feed_.pacer().read(reader, now());
+    if (const Duration idle = nanoseconds(static_cast<std::int64_t>(reader.number()));
+        idle > Duration() && !has_client()) {
+      inactivity_.on_activity(now() - std::min(idle, config().inactive_threshold), false);
+      inactivity_.postpone(now() + held_requests_within);
+    }
   }
   feed_.first_values().restart_timer();
   agenda_.activate(consumer_->number());
@@ -242,13 +250,17 @@ void ConsumerHost::hand_over() {
     repeat_lost_deliveries(UINT64_MAX);
   }
   const bool is_paced = config().rate_limit > 0 || config().replay_policy == ReplayPolicy::original;
-  if ((is_paced || !pin().id.empty()) && home_.leads() &&
+  const Duration idle =
+      config().inactive_threshold > Duration() ? inactivity_.idle_time(now()) : Duration();
+  if ((is_paced || !pin().id.empty() || idle >= idle_time_min) && home_.leads() &&
       feature_level(context_) >= feature::consumer_handover) {
     std::string state;
     PackWriter writer(state);
     pulls_.write_pin(writer);
     feed_.pacer().write(writer, now());
+    writer.number(static_cast<std::uint64_t>(idle.nanoseconds));
     acks_.record({ConsumerEvent::Kind::handed_over, 0, 0, state});
+    agenda_.activate(consumer_->number());  // pump() withdraws it if the transfer fails
   }
 }
 

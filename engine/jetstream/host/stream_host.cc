@@ -271,9 +271,10 @@ void StreamHost::on_durable(std::uint64_t index) {
   writer().republisher().on_commit(context_, account(), committed());
   replica_.replies().on_commit();
   replica_.commits_.free_payloads(index);
-  const bool has_drained = replica_.role_ == StreamRole::draining && log().is_final();
+  const bool has_drained = has_committed_drain();
   if (has_drained) {
     save_checkpoint();  // asks for a timer, which delivers if this step has no work left
+    replica_.run_waiters();
   }
   if (!has_drained || !context_.step.work.is_spent()) {
     consumers_.pump();
@@ -328,7 +329,7 @@ void StreamHost::end_round() {
 
 void StreamHost::wait_for_index(WaitingStep request) {
   ensure(request.on_deleted != nullptr, "a deletion answers every request that waits");
-  if (!replica_.is_running_waiters_) {
+  if (!replica_.is_running_waiters_ && (waits_for_state() || !holds_requests())) {
     request.step = [this, mark = admission_->mark_queue(), next = std::move(request.step)] {
       return admission_->has_reached(mark) && next();
     };
@@ -336,7 +337,9 @@ void StreamHost::wait_for_index(WaitingStep request) {
   replica_.waiters_.push(std::move(request));
 }
 
-bool StreamHost::must_requests_wait() const {
+bool StreamHost::must_requests_wait() const { return waits_for_state() || holds_requests(); }
+
+bool StreamHost::waits_for_state() const {
   return is_busy() || (!replica_.is_running_waiters_ && admission_->waits_for_index());
 }
 
@@ -571,7 +574,10 @@ void StreamHost::save_checkpoint() {
     replica_.flush_lazy_entries();
   }
   if (!log().is_final() || !is_ready_for_checkpoint()) {
-    replica_.role_ = replica_.has_leader_role() ? StreamRole::draining : replica_.role_;
+    if (replica_.role_ == StreamRole::leader) {
+      replica_.role_ = StreamRole::draining;
+      drain_index_ = log().last();
+    }
     return;
   }
   if (replica_.role_ == StreamRole::draining) {

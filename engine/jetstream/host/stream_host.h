@@ -114,7 +114,12 @@ class StreamHost {
 
   // ---- index ------------------------------------------------------------------------------------
   // While it is busy or earlier publishes wait for a page, so that no request overtakes them.
+  // Also while holds_requests().
   bool must_requests_wait() const;
+  // True if acks and requests have outlasted the first commit of a drain. See ADR 184.
+  bool holds_requests() const {
+    return has_committed_drain() && !log().is_final() && !log().may_stall_for_space();
+  }
   // If false, a request that may have to wait is refused before it has any effect.
   bool admits_requests() const {
     return replica_.is_running_waiters_ || replica_.waiters_.admits();
@@ -178,6 +183,10 @@ class StreamHost {
 
  private:
   std::size_t queued_publishes() const;
+  bool has_committed_drain() const {
+    return replica_.role_ == StreamRole::draining && log().durable() >= drain_index_;
+  }
+  bool waits_for_state() const;
   void listen();
   void stop_serving();
   void dismiss_waiters(bool is_deleted);
@@ -196,6 +205,7 @@ class StreamHost {
   JetStreamContext& context_;
   StreamReplica replica_;
   bool is_index_work_requested_ = false;
+  std::uint64_t drain_index_ = 0;  // the end of the log when the last drain began
   LogReplay replay_{context_, replica_.state_};
   StreamCheckpoints checkpoints_{context_, account(), replica_.log_, replica_.state_};
   StreamSubscriptions subscriptions_{account()};

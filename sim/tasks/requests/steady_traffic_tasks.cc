@@ -1,0 +1,183 @@
+// Work that has to end although clients never pause: checkpoints, promotions and expiry.
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "engine/base/text_number.h"
+#include "sim/client/stream_words.h"
+#include "sim/tasks/memory_steps.h"
+#include "sim/tasks/task.h"
+
+namespace rubus::sim {
+namespace {
+
+constexpr std::int64_t disk_us = 20'000;
+constexpr std::uint64_t jobs = 800;
+
+// Returns the ack subjects.
+std::vector<std::string> fetch_jobs(TaskWorld& world) {
+  publish_many(world, long_subjects("A", 1, 8), jobs);
+  add_consumer(world, "C", R"("ack_policy":"explicit","ack_wait":300000000000)");
+  world.subscribe("job");
+  world.send({"$JS.API.CONSUMER.MSG.NEXT.A.C", "job", "", number_text(jobs)});
+  world.wait(seconds(2));
+  std::vector<std::string> subjects;
+  for (const Frame& frame : world.take_received()) {
+    subjects.push_back(frame.reply);
+  }
+  require(subjects.size() == jobs, "a worker does not get its jobs");
+  return subjects;
+}
+
+enum class Writer : std::uint8_t { acks, progress, naks, consumers, purges, count };
+
+// Appends an entry without a message.
+void write_entry(TaskWorld& world, Writer writer, std::uint64_t tick, const std::string& job) {
+  if (writer == Writer::consumers) {
+    world.send({"$JS.API.CONSUMER.CREATE.A.W", "ignored", "",
+                R"({"stream_name":"A","config":{"durable_name":"W","description":")" +
+                    number_text(tick) + R"("}})"});
+  } else if (writer == Writer::purges) {
+    world.send(
+        {"$JS.API.STREAM.PURGE.A", "ignored", "", R"({"seq":)" + number_text(tick + 2) + "}"});
+  } else {
+    world.send({job, "", "",
+                writer == Writer::acks   ? ""
+                : writer == Writer::naks ? "-NAK"
+                                         : "+WPI"});
+  }
+}
+
+// Several entries arrive during each commit. An erasure in another stream asks for checkpoints.
+void checkpoint_under_entries(TaskWorld& world) {
+  world.create_stream("A");
+  world.create_stream("O");
+  store_messages(world, "O.x", 4);
+  const std::vector<std::string> subjects = fetch_jobs(world);
+  const auto writer = static_cast<Writer>(world.random().below(std::uint64_t(Writer::count)));
+  world.subscribe("stored");
+  world.subscribe("info.*");
+  Instant stored_at = world.now();
+  for (std::uint64_t tick = 0; tick < jobs; ++tick) {
+    write_entry(world, writer, tick, subjects[tick]);
+    if (tick % 4 == 0) {
+      world.send({"A.x", "stored", "", "reading"});
+    }
+    if (tick % 3 == 0 && writer == Writer::acks) {
+      world.send({"$JS.API.CONSUMER.INFO.A.C", "info." + number_text(jobs - tick - 1), "", ""});
+    }
+    if (tick % 200 == 20) {
+      world.send({"$JS.API.STREAM.MSG.DELETE.O", "ignored", "",
+                  R"({"seq":)" + number_text(1 + tick / 200) + "}"});
+    }
+    world.wait(microseconds(disk_us / 4));
+    for (const Frame& frame : world.take_received()) {
+      if (frame.subject == "stored") {
+        require(number_in(frame.payload(), "seq") != 0, "a reading is refused");
+        stored_at = world.now();
+      } else {
+        require(
+            frame.subject == "info." + number_text(number_in(frame.payload(), "num_ack_pending")),
+            "a request and an ack change their order");
+      }
+    }
+    require(world.now() - stored_at < microseconds(20 * disk_us), "a checkpoint stalls a stream");
+  }
+  world.wait(seconds(1));
+  const std::uint64_t pending = number_in(world.api("CONSUMER.INFO.A.C"), "num_ack_pending");
+  require(writer != Writer::acks || pending == 0, "an ack is lost during a checkpoint");
+}
+
+// Publishes 20 readings a second until `is_done`, which gets the stream's info once a second.
+bool publish_until(TaskWorld& world, Duration limit,
+                   const std::function<bool(const std::string&)>& is_done) {
+  world.subscribe("info");
+  const Instant end = world.now() + limit;
+  for (std::uint64_t tick = 1; world.now() < end; ++tick) {
+    world.send({"A.x", "ignored", "", "reading"});
+    if (tick % 20 == 0) {
+      world.send({"$JS.API.STREAM.INFO.A", "info", "", ""});
+    }
+    world.wait(milliseconds(50));
+    for (const Frame& frame : world.take_received()) {
+      if (is_done(std::string(frame.payload()))) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+// The new replicas need longer for each flush than an election timeout lasts.
+void grow_onto_slow_disks(TaskWorld& world) {
+  world.api("STREAM.CREATE.A", config_with_replicas('A', 1));
+  const std::uint32_t leader = world.leader_of("A");
+  const Duration delay = milliseconds(500 + draw(world, 30));
+  for (const std::uint32_t step : {1U, 2U}) {
+    world.nodes()[(leader + step) % 3].slow_disks(delay, world.now() + seconds(100));
+  }
+  world.send({"$JS.API.STREAM.UPDATE.A", "ignored", "", config_with_replicas('A', 3)});
+  const auto has_three_voters = [](const std::string& info) {
+    return info.find(R"("peer":)") != info.rfind(R"("peer":)") && !mentions(info, R"("pending")");
+  };
+  require(publish_until(world, seconds(90), has_three_voters), "a slow replica never gets a vote");
+}
+
+// A follower is current although its disk is slower than the others, but not once that hangs.
+void report_a_slower_follower(TaskWorld& world) {
+  world.create_stream("A");
+  Node& follower = world.nodes()[(world.leader_of("A") + 1 + world.random().below(2)) % 3];
+  const auto is_outdated = [](const std::string& info) {
+    return mentions(info, R"("current":false)");
+  };
+  follower.slow_disks(milliseconds(50 + draw(world, 50)), world.now() + seconds(10));
+  require(!publish_until(world, seconds(10), is_outdated), "a replica that keeps up is outdated");
+  follower.slow_disks(seconds(5), world.now() + seconds(5));
+  require(publish_until(world, seconds(3), is_outdated), "a replica with a hung disk is current");
+}
+
+// The leader changes more often than the threshold. One worker pulls a little more often than that.
+void expire_across_step_downs(TaskWorld& world) {
+  world.create_stream("A");
+  world.subscribe("job");
+  const std::string threshold = R"("inactive_threshold":20000000000)";
+  add_consumer(world, "PULLED", threshold);
+  add_consumer(world, "LEFT", threshold + (one_in(world, 2) ? R"(,"deliver_subject":"gone")" : ""));
+  for (int round = 1; round <= 8; ++round) {
+    world.send({"$JS.API.STREAM.LEADER.STEPDOWN.A", "ignored", "", ""});
+    world.wait(milliseconds(draw(world, 100)));
+    if (round % 3 == 0) {
+      world.send({"$JS.API.CONSUMER.MSG.NEXT.A.PULLED", "job", "", R"({"no_wait":true})"});
+    }
+    world.wait(seconds(6));
+    const std::string names = world.api("CONSUMER.NAMES.A");
+    require(mentions(names, "PULLED"), "a consumer that is in use expires");
+    require(mentions(names, "LEFT") == (round <= 3),
+            "an abandoned consumer expires at the wrong time: round " + std::to_string(round));
+  }
+}
+
+}  // namespace
+
+std::vector<Task> steady_traffic_tasks() {
+  std::vector<Task> tasks = {
+      {.name = "flushes/endless_entries", .play = checkpoint_under_entries},
+      {.name = "flushes/endless_step_downs", .play = expire_across_step_downs},
+      {.name = "flushes/endless_growth", .play = grow_onto_slow_disks},
+      {.name = "flushes/endless_reports", .play = report_a_slower_follower},
+  };
+  for (Task& task : tasks) {
+    task.nodes = {3};
+    task.store_mib = 1024;
+    task.memory_mib = 256;
+    task.has_random_faults = false;
+    task.configure = [](Scenario& scenario) {
+      scenario.knobs.disk_us = disk_us;
+      scenario.knobs.append_only = 0;
+    };
+  }
+  return tasks;
+}
+
+}  // namespace rubus::sim
