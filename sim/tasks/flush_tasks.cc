@@ -279,6 +279,28 @@ void list_busy_sensors(TaskWorld& world) {
   }
 }
 
+// More values are displaced than the worker may hold, so the consumer keeps skipping some.
+void pull_beside_hot_keys(TaskWorld& world) {
+  world.create_stream("A", one_per_subject);
+  add_consumer(world, "C", R"("ack_policy":"explicit","max_ack_pending":2)");
+  world.subscribe("list");
+  bool has_ended = false;
+  for (std::uint64_t tick = 0; tick < 2000 && !has_ended; ++tick) {
+    world.send({"A." + number_text(tick % 13), "", "", "reading"});
+    if (tick == 100) {
+      world.send({"$JS.API.CONSUMER.MSG.NEXT.A.C", "list", "", R"({"batch":9999,"no_wait":true})"});
+    }
+    world.wait(microseconds(disk_us / 20));
+    for (const Frame& frame : world.take_received()) {
+      has_ended = frame.reply.empty();
+      if (!has_ended) {
+        world.send({frame.reply, "", "", "+ACK"});
+      }
+    }
+  }
+  require(has_ended, "a no_wait pull does not end");
+}
+
 void poll_faster_than_flushes(TaskWorld& world) {
   world.create_stream("S", R"(,"persist_mode":"async","max_msgs_per_subject":1)");
   world.api("CONSUMER.CREATE.S.W", R"({"stream_name":"S","config":{"ack_policy":"none"}})");
@@ -402,6 +424,7 @@ std::vector<Task> flush_tasks() {
       {.name = "flushes/replaced_object", .play = download_a_replaced_object, .nodes = {1, 3}},
       {.name = "flushes/async_pull", .play = pull_after_async_writes, .nodes = {1}},
       {.name = "flushes/busy_sensors", .play = list_busy_sensors, .nodes = {1, 3}},
+      {.name = "flushes/hot_keys", .play = pull_beside_hot_keys, .nodes = {1, 3}},
       {.name = "flushes/polling", .play = poll_faster_than_flushes, .nodes = {1}},
       {.name = "flushes/many_deletions", .play = copy_behind_many_deletions, .nodes = {1, 3}},
       {.name = "flushes/markers", .play = markers_after_a_restart, .nodes = {1, 3}},

@@ -225,8 +225,10 @@ void ConsumerHost::begin_serving() {
     if (const Duration idle = nanoseconds(static_cast<std::int64_t>(reader.number()));
         idle > Duration() && !has_client()) {
       inactivity_.on_activity(now() - std::min(idle, config().inactive_threshold), false);
-      inactivity_.postpone(now() + held_requests_within);
     }
+  }
+  if (home_.log().has_followers()) {
+    on_resume();
   }
   feed_.first_values().restart_timer();
   agenda_.activate(consumer_->number());

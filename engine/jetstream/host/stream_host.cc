@@ -210,7 +210,7 @@ void StreamHost::run_sources() {
   if (sources_ == nullptr) {
     return;
   }
-  if (serves()) {
+  if (serves() && !replica_.is_paused()) {
     sources_->run();
   } else {
     replica_.wake_at(context_.step.now + milliseconds(100));  // a leadership transfer may fail
@@ -329,7 +329,8 @@ void StreamHost::end_round() {
 
 void StreamHost::wait_for_index(WaitingStep request) {
   ensure(request.on_deleted != nullptr, "a deletion answers every request that waits");
-  if (!replica_.is_running_waiters_ && (waits_for_state() || !holds_requests())) {
+  if (!replica_.is_running_waiters_ &&
+      (!holds_requests() || waits_for_state() || admission_->marked_requests() > 0)) {
     request.step = [this, mark = admission_->mark_queue(), next = std::move(request.step)] {
       return admission_->has_reached(mark) && next();
     };

@@ -1,7 +1,8 @@
-// Work that has to end although clients never pause: checkpoints, promotions and expiry.
-#include <algorithm>
+// Work that has to end although clients never pause: checkpoints, promotions, transfers and expiry.
+#include <deque>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/text_number.h"
@@ -13,7 +14,23 @@ namespace rubus::sim {
 namespace {
 
 constexpr std::int64_t disk_us = 20'000;
+constexpr Duration tick_time = microseconds(disk_us / 4);
 constexpr std::uint64_t jobs = 800;
+constexpr std::uint64_t ticks_per_erasure = 100;
+
+void create_streams(TaskWorld& world) {
+  world.create_stream("A");
+  world.create_stream("O");
+  store_messages(world, "O.x", jobs / ticks_per_erasure);
+}
+
+// An erasure in one stream makes all of them save a checkpoint.
+void ask_for_checkpoints(TaskWorld& world, std::uint64_t tick) {
+  if (tick % ticks_per_erasure == 20) {
+    world.send({"$JS.API.STREAM.MSG.DELETE.O", "ignored", "",
+                R"({"seq":)" + number_text(1 + tick / ticks_per_erasure) + "}"});
+  }
+}
 
 // Returns the ack subjects.
 std::vector<std::string> fetch_jobs(TaskWorld& world) {
@@ -49,11 +66,9 @@ void write_entry(TaskWorld& world, Writer writer, std::uint64_t tick, const std:
   }
 }
 
-// Several entries arrive during each commit. An erasure in another stream asks for checkpoints.
+// Several entries arrive during each commit.
 void checkpoint_under_entries(TaskWorld& world) {
-  world.create_stream("A");
-  world.create_stream("O");
-  store_messages(world, "O.x", 4);
+  create_streams(world);
   const std::vector<std::string> subjects = fetch_jobs(world);
   const auto writer = static_cast<Writer>(world.random().below(std::uint64_t(Writer::count)));
   world.subscribe("stored");
@@ -67,11 +82,8 @@ void checkpoint_under_entries(TaskWorld& world) {
     if (tick % 3 == 0 && writer == Writer::acks) {
       world.send({"$JS.API.CONSUMER.INFO.A.C", "info." + number_text(jobs - tick - 1), "", ""});
     }
-    if (tick % 200 == 20) {
-      world.send({"$JS.API.STREAM.MSG.DELETE.O", "ignored", "",
-                  R"({"seq":)" + number_text(1 + tick / 200) + "}"});
-    }
-    world.wait(microseconds(disk_us / 4));
+    ask_for_checkpoints(world, tick);
+    world.wait(tick_time);
     for (const Frame& frame : world.take_received()) {
       if (frame.subject == "stored") {
         require(number_in(frame.payload(), "seq") != 0, "a reading is refused");
@@ -87,6 +99,57 @@ void checkpoint_under_entries(TaskWorld& world) {
   world.wait(seconds(1));
   const std::uint64_t pending = number_in(world.api("CONSUMER.INFO.A.C"), "num_ack_pending");
   require(writer != Writer::acks || pending == 0, "an ack is lost during a checkpoint");
+}
+
+// Workers with full windows acknowledge each job just before its deadline. Other acks keep the
+// drains going.
+void acknowledge_during_a_checkpoint(TaskWorld& world) {
+  create_streams(world);
+  const std::vector<std::string> others = fetch_jobs(world);
+  world.subscribe("$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.>");
+  std::deque<std::pair<Instant, std::string>> running;
+  for (std::uint64_t tick = 0; tick < jobs; ++tick) {
+    if (tick < 60 && tick % 7 == 0) {
+      const std::string name = "W" + number_text(tick);
+      world.send({"$JS.API.CONSUMER.CREATE.A." + name, "ignored", "",
+                  R"({"stream_name":"A","config":{"durable_name":")" + name +
+                      R"(","ack_policy":"explicit","ack_wait":300000000,"max_ack_pending":3,)"
+                      R"("max_deliver":1,"deliver_subject":"job"}})"});
+    }
+    world.send({others[tick], "", "", "+WPI"});
+    ask_for_checkpoints(world, tick);
+    for (; !running.empty() && running.front().first <= world.now(); running.pop_front()) {
+      world.send({running.front().second, "", "", "+ACK"});
+    }
+    world.wait(tick_time);
+    for (const Frame& frame : world.take_received()) {
+      require(!frame.reply.empty(), "a job that was acknowledged in time is given up");
+      running.emplace_back(world.now() + milliseconds(280), frame.reply);
+    }
+  }
+}
+
+// A deletion follows each creation, which may wait behind the publishes that a drain holds.
+void delete_after_creating(TaskWorld& world) {
+  create_streams(world);
+  world.subscribe("deleted");
+  const std::uint64_t distance = 1 + world.random().below(8);
+  for (std::uint64_t tick = 0; tick < jobs; ++tick) {
+    if (one_in(world, 10)) {
+      world.send({"A.x", "ignored", "", "reading"});
+    }
+    const std::string name = "C" + number_text(tick);
+    world.send({"$JS.API.CONSUMER.CREATE.A." + name, "ignored", "",
+                R"({"stream_name":"A","config":{"durable_name":")" + name + R"("}})"});
+    if (tick >= distance) {
+      world.send({"$JS.API.CONSUMER.DELETE.A.C" + number_text(tick - distance), "deleted", "", ""});
+    }
+    ask_for_checkpoints(world, tick);
+    world.wait(tick_time);
+  }
+  for (const Frame& frame : world.take_received()) {
+    require(mentions(frame.payload(), "success"), "a deletion overtakes a creation");
+  }
 }
 
 // Publishes 20 readings a second until `is_done`, which gets the stream's info once a second.
@@ -158,12 +221,55 @@ void expire_across_step_downs(TaskWorld& world) {
   }
 }
 
+// The readings come from a source, so no relay holds them.
+void step_down_while_republishing(TaskWorld& world) {
+  constexpr std::uint64_t readings = 600;
+  world.create_stream("O", R"(,"storage":"memory")");
+  world.create_stream("A", R"(,"sources":[{"name":"O"}],"republish":{"src":"*.x","dest":"out"})");
+  world.subscribe("stored");
+  for (std::uint64_t number = 1; number <= readings; ++number) {
+    world.send({"O.x", "", "", "reading"});
+    if (number == 200) {
+      world.send({"$JS.API.STREAM.LEADER.STEPDOWN.A", "ignored", "", ""});
+    } else if (number == 205) {
+      world.send({"A.direct", "stored", "", "reading"});
+    }
+    world.wait(milliseconds(4));
+  }
+  require(!world.take_received().empty(), "readings delay a leader change");
+  world.wait(seconds(5));
+  require(number_in(world.api("STREAM.INFO.A"), "messages") == readings + 1,
+          "a leader change loses or repeats readings");
+}
+
+// The ack is in time, but a relay holds it beyond the deadline.
+void acknowledge_during_a_step_down(TaskWorld& world) {
+  world.create_stream("A");
+  move_leader(world, "A", 1);
+  world.subscribe("job");
+  add_consumer(world, "C",
+               R"("ack_policy":"explicit","ack_wait":2000000000,"deliver_subject":"job")");
+  store_messages(world, "A.x", 1);
+  world.wait(milliseconds(1930 + draw(world, 30)));
+  world.send({"$JS.API.STREAM.LEADER.STEPDOWN.A", "ignored", "", ""});
+  world.wait(milliseconds(1 + draw(world, 20)));
+  const std::vector<Frame> received = world.take_received();
+  require(received.size() == 1, "a worker does not get its job");
+  world.send({received.front().reply, "", "", "+ACK"});
+  world.wait(seconds(5));
+  require(world.take_received().empty(), "a job that was acknowledged in time runs twice");
+}
+
 }  // namespace
 
 std::vector<Task> steady_traffic_tasks() {
   std::vector<Task> tasks = {
       {.name = "flushes/endless_entries", .play = checkpoint_under_entries},
       {.name = "flushes/endless_step_downs", .play = expire_across_step_downs},
+      {.name = "flushes/endless_republish", .play = step_down_while_republishing},
+      {.name = "flushes/held_at_a_relay", .play = acknowledge_during_a_step_down},
+      {.name = "flushes/held_acks", .play = acknowledge_during_a_checkpoint},
+      {.name = "flushes/held_requests", .play = delete_after_creating},
       {.name = "flushes/endless_growth", .play = grow_onto_slow_disks},
       {.name = "flushes/endless_reports", .play = report_a_slower_follower},
   };

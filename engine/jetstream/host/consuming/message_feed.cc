@@ -55,7 +55,7 @@ void MessageFeed::begin_round() {
   UnreadMessages& unread = consumer_.unread();
   unread.on_commit(home_.committed());
   if (unread.take_has_skipped()) [[unlikely]] {
-    skipped_for_ = home_.state().last_sequence();
+    first_round_until_ = skipped_for_ = home_.state().last_sequence();
   }
   if (!consumer_.config().settings.order_by.empty() && order_ == nullptr) {
     order_ = std::make_unique<OrderedDelivery>(context_, home_, consumer_);
@@ -189,11 +189,11 @@ std::uint64_t MessageFeed::prune_displaced() {
     }
     retry_after({});
   }
-  // A listing must not end before the successor of a skipped value. With persist_mode async, any
-  // message that is not committed yet was acknowledged already.
+  // A listing must not end before the successor of a skipped first value. With persist_mode async,
+  // any message that is not committed yet was acknowledged already.
   if (!is_delayed_ && consumer_.left() > 0) {
-    is_delayed_ =
-        home_.stream().config().is_async ? !sees_all_committed() : home_.committed() < skipped_for_;
+    is_delayed_ = home_.committed() < first_round_until_ ||
+                  (home_.stream().config().is_async && !sees_all_committed());
   }
   if (order_ == nullptr || consumer_.left() == 0) {
     read_ahead_.clear();

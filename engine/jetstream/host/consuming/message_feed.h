@@ -99,6 +99,7 @@ class MessageFeed {
   std::array<NumberRun, 4> ack_numbers_;  // those after the count of deliveries
   std::size_t charged_pending_ = 0;       // the most pending messages since the last census
   std::uint64_t skipped_for_ = 0;         // until it commits, uncommitted messages count
+  std::uint64_t first_round_until_ = 0;   // the part of that which skipped first values cause
   Instant overdue_since_ = Instant::never();
   Instant congested_since_ = Instant::never();
   Instant sent_at_;                // of the last delivery
