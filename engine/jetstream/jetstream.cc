@@ -525,9 +525,6 @@ bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand
   }
   // A message that the stream never had is not worth an answer.
   if (subject->sequence.has_value() && *subject->sequence <= home->stream().last_sequence()) {
-    if (home->holds_requests() || home->replica().is_running_waiters()) [[unlikely]] {
-      host->postpone_deadlines(pause_notice_lifetime);  // other acks may still be waiting
-    }
     if (home->holds_requests() || !host->load_for_ack(*subject)) {
       wait_with(*home, streams, publish, &JetStream::on_acknowledgement);
       return true;

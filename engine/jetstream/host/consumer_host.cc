@@ -15,9 +15,11 @@ namespace rubus {
 namespace {
 
 // Whether deliveries may pass their ack deadline here. A successor may have confirmed their acks,
-// or would announce the exhausted ones again because this leader can no longer log them.
+// or would announce the exhausted ones again because this leader can no longer log them. While
+// waiting requests run, their acks may be among the rest.
 bool may_time_out(StreamReplica& home) {
-  return home.serves() && !home.is_paused() && !home.replies().may_be_deposed();
+  return home.serves() && !home.is_paused() && !home.replies().may_be_deposed() &&
+         !home.is_running_waiters();
 }
 
 // The relays need this long to send what they have held.
@@ -401,6 +403,10 @@ void ConsumerHost::pump() {
     return;
   }
   skip_to_start_sequence();  // in case the previous leader logged only the creation
+  if (home_.is_running_waiters() && consumer_->pending().next_due() <= now()) [[unlikely]] {
+    agenda_.activate(consumer_->number());  // the acks of the due messages may still be waiting
+    return home_.go_on();
+  }
   if (!consumer_->handover().empty()) {
     acks_.record({ConsumerEvent::Kind::handed_over});  // outdated for any later leader
   }

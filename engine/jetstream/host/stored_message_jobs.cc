@@ -136,6 +136,9 @@ StoredMessageJobs::Read StoredMessageJobs::read_schedule(std::uint64_t sequence,
 
 // Reads a batch of due schedules in parallel, and produces their messages in order.
 bool StoredMessageJobs::run_schedules() {
+  if (replica_.is_paused()) {
+    return false;
+  }
   std::vector<std::uint64_t> batch;
   for (const auto& [due, sequence] : stream_.schedules().queue()) {
     if (due > context_.step.wall || batch.size() == batch_messages || stream_.config().is_sealed) {

@@ -47,6 +47,12 @@ std::uint64_t StreamExpiry::last_expirable() {
   return replica_.state().consumers().empty() ? UINT64_MAX : last;
 }
 
+bool StreamExpiry::waits_for_commits() const {
+  const StreamLog& log = replica_.log();
+  return writes_markers() && log.may_append() &&
+         (replica_.is_paused() || (!log.has_room() && !log.is_out_of_space()));
+}
+
 void StreamExpiry::expire() {
   if (is_frozen() || waits_for_commits()) {
     return;

@@ -49,10 +49,8 @@ class StreamExpiry {
   bool writes_markers() const { return stream_.config().delete_marker_ttl > Duration(); }
   // A sealed stream takes no markers, so it keeps the values, as in nats-server.
   bool is_frozen() const { return writes_markers() && stream_.config().is_sealed; }
-  bool waits_for_commits() const {
-    return writes_markers() && replica_.log().may_append() && !replica_.log().has_room() &&
-           !replica_.log().is_out_of_space();
-  }
+  // For capacity in the log, or for the end of a leadership transfer.
+  bool waits_for_commits() const;
   bool admit_marker(const MessageView& marker, const PublishHeaders& headers);
 
   JetStreamContext& context_;

@@ -129,6 +129,29 @@ void acknowledge_during_a_checkpoint(TaskWorld& world) {
   }
 }
 
+// Checkpoints follow each other without a pause, and each holds the acks of a running job.
+void redeliver_between_checkpoints(TaskWorld& world) {
+  world.create_stream("A");
+  world.create_stream("O");
+  publish_many(world, long_subjects("O", 1, 8), 100);
+  store_messages(world, "A.x", 2);
+  world.subscribe("job");
+  add_consumer(world, "C",
+               R"("ack_policy":"explicit","ack_wait":1000000000,"deliver_subject":"job")");
+  world.wait(milliseconds(200));
+  const std::vector<Frame> received = world.take_received();
+  require(received.size() == 2, "a worker does not get its jobs");
+  for (std::uint64_t tick = 0; tick < 400; ++tick) {
+    world.send({received.front().reply, "", "", "+WPI"});
+    if (tick % 20 == 0) {
+      world.send({"$JS.API.STREAM.MSG.DELETE.O", "ignored", "",
+                  R"({"seq":)" + number_text(1 + tick / 20) + "}"});
+    }
+    world.wait(tick_time);
+  }
+  require(!world.take_received().empty(), "an abandoned job is not redelivered");
+}
+
 // A deletion follows each creation, which may wait behind the publishes that a drain holds.
 void delete_after_creating(TaskWorld& world) {
   create_streams(world);
@@ -221,24 +244,46 @@ void expire_across_step_downs(TaskWorld& world) {
   }
 }
 
-// The readings come from a source, so no relay holds them.
-void step_down_while_republishing(TaskWorld& world) {
-  constexpr std::uint64_t readings = 600;
-  world.create_stream("O", R"(,"storage":"memory")");
-  world.create_stream("A", R"(,"sources":[{"name":"O"}],"republish":{"src":"*.x","dest":"out"})");
-  world.subscribe("stored");
-  for (std::uint64_t number = 1; number <= readings; ++number) {
+enum class Producer : std::uint8_t { source, markers, schedules, count };
+
+// Makes stream A produce messages now or later.
+void produce(TaskWorld& world, Producer producer, std::uint64_t tick) {
+  const std::string name = number_text(tick);
+  if (producer == Producer::source) {
     world.send({"O.x", "", "", "reading"});
-    if (number == 200) {
+  } else if (producer == Producer::markers) {
+    world.send({"A." + name, "", "NATS/1.0\r\nNats-TTL: 3s\r\n\r\n", "reading"});
+  } else if (tick < 200) {
+    world.send({"A." + name, "",
+                "NATS/1.0\r\nNats-Schedule: @every 1s\r\nNats-Schedule-Target: A.run\r\n\r\n", ""});
+  }
+}
+
+// No relay holds the messages that a stream produces itself.
+void step_down_while_republishing(TaskWorld& world) {
+  const auto producer = static_cast<Producer>(world.random().below(std::uint64_t(Producer::count)));
+  world.create_stream("O", R"(,"storage":"memory")");
+  const std::string features =
+      producer == Producer::source ? R"("sources":[{"name":"O"}])"
+      : producer == Producer::markers
+          ? R"("allow_msg_ttl":true,"subject_delete_marker_ttl":1000000000)"
+          : R"("allow_msg_schedules":true)";
+  world.create_stream("A", R"(,"republish":{"src":">","dest":"out.>"},)" + features);
+  world.subscribe("stored");
+  constexpr std::uint64_t ticks = 1000;
+  for (std::uint64_t tick = 0; tick < ticks; ++tick) {
+    produce(world, producer, tick);
+    if (tick == 700) {
       world.send({"$JS.API.STREAM.LEADER.STEPDOWN.A", "ignored", "", ""});
-    } else if (number == 205) {
+    } else if (tick == 705) {
       world.send({"A.direct", "stored", "", "reading"});
     }
-    world.wait(milliseconds(4));
+    world.wait(tick_time);
   }
-  require(!world.take_received().empty(), "readings delay a leader change");
+  require(!world.take_received().empty(), "a stream's own messages delay a leader change");
   world.wait(seconds(5));
-  require(number_in(world.api("STREAM.INFO.A"), "messages") == readings + 1,
+  require(producer != Producer::source ||
+              number_in(world.api("STREAM.INFO.A"), "messages") == ticks + 1,
           "a leader change loses or repeats readings");
 }
 
@@ -269,6 +314,7 @@ std::vector<Task> steady_traffic_tasks() {
       {.name = "flushes/endless_republish", .play = step_down_while_republishing},
       {.name = "flushes/held_at_a_relay", .play = acknowledge_during_a_step_down},
       {.name = "flushes/held_acks", .play = acknowledge_during_a_checkpoint},
+      {.name = "flushes/held_redelivery", .play = redeliver_between_checkpoints},
       {.name = "flushes/held_requests", .play = delete_after_creating},
       {.name = "flushes/endless_growth", .play = grow_onto_slow_disks},
       {.name = "flushes/endless_reports", .play = report_a_slower_follower},
