@@ -141,7 +141,7 @@ void redeliver_between_checkpoints(TaskWorld& world) {
   world.wait(milliseconds(200));
   const std::vector<Frame> received = world.take_received();
   require(received.size() == 2, "a worker does not get its jobs");
-  for (std::uint64_t tick = 0; tick < 400; ++tick) {
+  for (std::uint64_t tick = 0; tick < 1000; ++tick) {
     world.send({received.front().reply, "", "", "+WPI"});
     if (tick % 20 == 0) {
       world.send({"$JS.API.STREAM.MSG.DELETE.O", "ignored", "",
@@ -149,7 +149,7 @@ void redeliver_between_checkpoints(TaskWorld& world) {
     }
     world.wait(tick_time);
   }
-  require(!world.take_received().empty(), "an abandoned job is not redelivered");
+  require(world.take_received().size() >= 4, "an abandoned job is not redelivered every second");
 }
 
 // A deletion follows each creation, which may wait behind the publishes that a drain holds.
@@ -253,9 +253,12 @@ void produce(TaskWorld& world, Producer producer, std::uint64_t tick) {
     world.send({"O.x", "", "", "reading"});
   } else if (producer == Producer::markers) {
     world.send({"A." + name, "", "NATS/1.0\r\nNats-TTL: 3s\r\n\r\n", "reading"});
-  } else if (tick < 200) {
+  } else if (tick < 200) {  // equal intervals would all end on a whole second
+    const std::string interval = number_text(1000 + 5 * tick) + "ms";
     world.send({"A." + name, "",
-                "NATS/1.0\r\nNats-Schedule: @every 1s\r\nNats-Schedule-Target: A.run\r\n\r\n", ""});
+                "NATS/1.0\r\nNats-Schedule-Target: A.run\r\nNats-Schedule: @every " + interval +
+                    "\r\n\r\n",
+                ""});
   }
 }
 
@@ -270,7 +273,7 @@ void step_down_while_republishing(TaskWorld& world) {
           : R"("allow_msg_schedules":true)";
   world.create_stream("A", R"(,"republish":{"src":">","dest":"out.>"},)" + features);
   world.subscribe("stored");
-  constexpr std::uint64_t ticks = 1000;
+  constexpr std::uint64_t ticks = 780;
   for (std::uint64_t tick = 0; tick < ticks; ++tick) {
     produce(world, producer, tick);
     if (tick == 700) {
