@@ -136,7 +136,8 @@ StoredMessageJobs::Read StoredMessageJobs::read_schedule(std::uint64_t sequence,
 
 // Reads a batch of due schedules in parallel, and produces their messages in order.
 bool StoredMessageJobs::run_schedules() {
-  if (replica_.is_paused()) {
+  if (replica_.is_paused() && stream_.config().republish.has_value()) {
+    reads_.reset();  // a sample would be outdated
     return false;
   }
   std::vector<std::uint64_t> batch;

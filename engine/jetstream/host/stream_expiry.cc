@@ -49,8 +49,10 @@ std::uint64_t StreamExpiry::last_expirable() {
 
 bool StreamExpiry::waits_for_commits() const {
   const StreamLog& log = replica_.log();
+  const bool would_delay_transfer = replica_.is_paused() && !replica_.has_overdue_messages() &&
+                                    stream_.config().republish.has_value();
   return writes_markers() && log.may_append() &&
-         (replica_.is_paused() || (!log.has_room() && !log.is_out_of_space()));
+         (would_delay_transfer || (!log.has_room() && !log.is_out_of_space()));
 }
 
 void StreamExpiry::expire() {

@@ -230,6 +230,9 @@ void StreamHost::set_paused(bool is_paused) {
     consumers_.on_pause();
   } else {
     consumers_.on_resume();
+    if (stream().config().republish.has_value()) {
+      note_overdue_messages();  // their markers may have waited
+    }
     replica_.go_on();
   }
 }

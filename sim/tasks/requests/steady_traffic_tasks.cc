@@ -290,6 +290,22 @@ void step_down_while_republishing(TaskWorld& world) {
           "a leader change loses or repeats readings");
 }
 
+// The key expires while the leader waits for a successor that hangs.
+void get_after_a_failed_step_down(TaskWorld& world) {
+  world.create_stream("A", R"(,"republish":{"src":">","dest":"out.>"},"max_age":1000000000,)"
+                           R"("subject_delete_marker_ttl":1000000000)");
+  move_leader(world, "A", 0);
+  store_messages(world, "A.key", 1);
+  world.wait(milliseconds(600 + draw(world, 300)));
+  world.inject({FaultKind::freeze, {2}, {}, 5'000'000, 0});
+  world.send({"$JS.API.STREAM.LEADER.STEPDOWN.A", "ignored", "",
+              R"({"placement":{"preferred":"node2"}})"});
+  world.wait(milliseconds(500));
+  const std::string answer = world.api("STREAM.MSG.GET.A", R"({"last_by_subj":"A.key"})");
+  require(number_in(answer, "seq") == 2, "a get returns an expired value: " + answer);
+  world.wait(seconds(5));
+}
+
 // The ack is in time, but a relay holds it beyond the deadline.
 void acknowledge_during_a_step_down(TaskWorld& world) {
   world.create_stream("A");
@@ -317,6 +333,7 @@ std::vector<Task> steady_traffic_tasks() {
       {.name = "flushes/endless_republish", .play = step_down_while_republishing},
       {.name = "flushes/held_at_a_relay", .play = acknowledge_during_a_step_down},
       {.name = "flushes/held_acks", .play = acknowledge_during_a_checkpoint},
+      {.name = "flushes/held_markers", .play = get_after_a_failed_step_down},
       {.name = "flushes/held_redelivery", .play = redeliver_between_checkpoints},
       {.name = "flushes/held_requests", .play = delete_after_creating},
       {.name = "flushes/endless_growth", .play = grow_onto_slow_disks},
