@@ -11,6 +11,20 @@
 
 namespace rubus {
 
+namespace {
+
+constexpr Duration poll_interval = milliseconds(20);
+
+// How far expiry stays behind, so that a schedule runs before what expires after its due time.
+Duration schedule_delay(const Stream& stream, WallTime wall) {
+  const ScheduleTable::Queue& queue = stream.schedules().queue();
+  return queue.empty() || stream.config().is_sealed
+             ? Duration()
+             : wall - std::clamp(queue.begin()->first, wall - seconds(5), wall);
+}
+
+}  // namespace
+
 void StreamExpiry::on_leading() {
   const SourcePosition note = replica_.state().source_positions().find(std::string(expiry_note));
   PackReader times(note.identity);
@@ -69,12 +83,13 @@ void StreamExpiry::expire() {
   const WallTime wall = clock_.read(stream_, step_.wall, step_.now);
   log_lag();
   const std::uint64_t last = last_expirable();
-  ExpiredEntry entry{
-      future_messages_.take_expired(stream_, wall, step_.now, count_max, age_lead(wall), last)};
+  ExpiredEntry entry{future_messages_.take_expired(stream_,
+                                                   wall - schedule_delay(stream_, step_.wall),
+                                                   step_.now, count_max, age_lead(wall), last)};
   const std::size_t kept =
       std::erase_if(entry.sequences, [last](std::uint64_t each) { return each > last; });
   stream_.messages().pages().charge(kept * work_per_search);
-  retry_at_ = kept > 0 && entry.sequences.empty() ? step_.now + milliseconds(20) : Instant();
+  retry_at_ = kept > 0 && entry.sequences.empty() ? step_.now + poll_interval : Instant();
   if (entry.sequences.empty()) {
     return;
   }
@@ -102,10 +117,12 @@ Instant StreamExpiry::next_due() {
   Instant due =
       std::min(future_messages_.next_due(stream_), clock_.catches_up_at(stream_, step_.now));
   if (const std::optional<WallTime> expiry = stream_.next_expiry(age_lead(wall))) {
+    const bool waits = *expiry <= wall && *expiry > wall - schedule_delay(stream_, step_.wall);
     // At most an hour from now, because the wall clock may be set.
-    due = std::min(due, step_.now + std::min(*expiry - wall, seconds(3600)));
+    due = std::min(due,
+                   step_.now + (waits ? poll_interval : std::min(*expiry - wall, seconds(3600))));
   }
-  return std::max(due, waits_for_commits() ? step_.now + milliseconds(20) : retry_at_);
+  return std::max(due, waits_for_commits() ? step_.now + poll_interval : retry_at_);
 }
 
 // The subjects that lose their last message, unless that is a marker or is being purged.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/base/text_number.h"
+#include "engine/text/go_text.h"
 #include "sim/client/stream_words.h"
 #include "sim/tasks/memory_steps.h"
 #include "sim/tasks/task.h"
@@ -306,6 +307,34 @@ void get_after_a_failed_step_down(TaskWorld& world) {
   world.wait(seconds(5));
 }
 
+// Each schedule is due shortly before its lifetime ends, and a disk or a step-down delays it.
+void run_schedules_that_expire(TaskWorld& world) {
+  const bool has_max_age = one_in(world, 2);
+  world.create_stream(
+      "A", R"(,"republish":{"src":"A.run","dest":"run"},"allow_msg_schedules":true,)" +
+               std::string(has_max_age ? R"("max_age":2000000000)" : R"("allow_msg_ttl":true)"));
+  move_leader(world, "A", 0);
+  world.subscribe("run");
+  constexpr std::uint64_t schedules = 20;
+  for (std::uint64_t each = 0; each < schedules; ++each) {
+    world.send({"A." + number_text(each), "",
+                "NATS/1.0\r\nNats-Schedule-Target: A.run\r\nNats-Schedule: @at " +
+                    go_time_text(world.nodes()[0].wall() + seconds(2)) +
+                    (has_max_age ? "" : "\r\nNats-TTL: 2s") + "\r\n\r\n",
+                ""});
+    world.wait(milliseconds(80));
+  }
+  if (one_in(world, 2)) {
+    world.inject({FaultKind::freeze, {2}, {}, 5'000'000, 0});
+    world.send({"$JS.API.STREAM.LEADER.STEPDOWN.A", "ignored", "",
+                R"({"placement":{"preferred":"node2"}})"});
+  } else {
+    world.nodes()[0].slow_disks(milliseconds(200), world.now() + seconds(3));
+  }
+  world.wait(seconds(10));
+  require(world.take_received().size() == schedules, "a schedule expires instead of running");
+}
+
 // The ack is in time, but a relay holds it beyond the deadline.
 void acknowledge_during_a_step_down(TaskWorld& world) {
   world.create_stream("A");
@@ -334,6 +363,7 @@ std::vector<Task> steady_traffic_tasks() {
       {.name = "flushes/held_at_a_relay", .play = acknowledge_during_a_step_down},
       {.name = "flushes/held_acks", .play = acknowledge_during_a_checkpoint},
       {.name = "flushes/held_markers", .play = get_after_a_failed_step_down},
+      {.name = "flushes/held_schedules", .play = run_schedules_that_expire},
       {.name = "flushes/held_redelivery", .play = redeliver_between_checkpoints},
       {.name = "flushes/held_requests", .play = delete_after_creating},
       {.name = "flushes/endless_growth", .play = grow_onto_slow_disks},
