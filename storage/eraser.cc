@@ -14,6 +14,9 @@ namespace {
 constexpr std::size_t piece_bytes = std::size_t{64} << 10U;
 // Of Erasure.entry: it cannot be read or written now. retry() and the next start try again.
 constexpr std::uint64_t unreadable = UINT64_MAX;
+// Of Erasure.entry: the bytes are overwritten, and wait for a sync.
+constexpr std::uint64_t written = unreadable - 1;
+constexpr std::size_t unsynced_max = 256;
 
 bool is_in(const RecordWalk& walk, const Run& run) {
   return walk.place() >= run.place && walk.place() < run.place + run.bytes;
@@ -43,12 +46,19 @@ void Eraser::finish_step() {
     prepare_compaction();
     return;
   }
-  if (ticket_.value != 0 || journal_.has_failed() || !choose()) {
+  if (ticket_.value != 0 || journal_.has_failed()) {
     return;
   }
-  const Erasure& erasure = ledger_.erasures().find(word_)->second;
-  ticket_ = disk_.read({DiskFileKind::segment, erasure.place.segment}, erasure.place.offset,
-                       erasure.bytes);
+  const Erasure* const next = choose() ? &ledger_.erasures().find(word_)->second : nullptr;
+  is_syncing_ = !unsynced_.empty() && (next == nullptr || unsynced_.size() == unsynced_max ||
+                                       next->place.segment != unsynced_.front().record.segment);
+  if (is_syncing_) {
+    writing_to_ = unsynced_.front().record;
+    ticket_ = disk_.write({DiskFileKind::segment, writing_to_.segment}, 0, {}, true);
+  } else if (next != nullptr) {
+    ticket_ =
+        disk_.read({DiskFileKind::segment, next->place.segment}, next->place.offset, next->bytes);
+  }
 }
 
 void Eraser::retry() {
@@ -70,7 +80,7 @@ bool Eraser::choose() {
       break;
     }
     const Log* const log = ledger_.find(erasure.log);
-    if (erasure.entry != unreadable && (log == nullptr || erasure.entry <= log->checkpoint)) {
+    if (erasure.entry < written && (log == nullptr || erasure.entry <= log->checkpoint)) {
       word_ = word;
       return true;
     }
@@ -87,12 +97,14 @@ bool Eraser::on(const DiskDone& done, std::vector<StoreEvent>& events) {
     return false;
   }
   ticket_ = {};
-  const Place written = std::exchange(writing_to_, {});
-  const bool was_writing = written.segment != 0;
-  if (was_writing && done.status == DiskStatus::done) {
-    overwritten_.insert(written);
-  } else if (was_writing && is_final_error(done.status)) {
-    journal_.fail({DiskFileKind::segment, written.segment}, "cannot be written", done, events);
+  const Place record = std::exchange(writing_to_, {});
+  const bool was_writing = record.segment != 0;
+  if (was_writing && is_final_error(done.status)) {
+    journal_.fail({DiskFileKind::segment, record.segment}, "cannot be written", done, events);
+  }
+  if (is_syncing_) {
+    on_synced(done.status);
+    return true;
   }
   const auto found = ledger_.erasures().find(word_);
   if (found == ledger_.erasures().end()) {
@@ -101,11 +113,28 @@ bool Eraser::on(const DiskDone& done, std::vector<StoreEvent>& events) {
   if (done.status != DiskStatus::done) {
     found->second.entry = unreadable;
   } else if (was_writing) {
-    ledger_.forget_erasure(word_);
+    found->second.entry = written;
+    unsynced_.push_back({word_, record});
   } else {
     look_for_message(done.bytes, found->second);
   }
   return true;
+}
+
+void Eraser::on_synced(DiskStatus status) {
+  for (const auto& [word, record] : std::exchange(unsynced_, {})) {
+    const auto found = ledger_.erasures().find(word);
+    if (found == ledger_.erasures().end()) {
+      continue;  // compaction has copied its record
+    }
+    if (status == DiskStatus::done) {
+      overwritten_.insert(record);
+      ledger_.forget_erasure(word);
+    } else {
+      found->second.entry = unreadable;
+    }
+  }
+  looked_at_ = {};
 }
 
 void Eraser::look_for_message(Slice bytes, Erasure& erasure) {
@@ -202,7 +231,7 @@ void Eraser::overwrite(const RecordWalk& walk) {
   }
   const Place body = walk.place() + head_bytes;
   ticket_ =
-      disk_.write({DiskFileKind::segment, body.segment}, body.offset, std::move(pieces), true);
+      disk_.write({DiskFileKind::segment, body.segment}, body.offset, std::move(pieces), false);
   writing_to_ = walk.place();
 }
 

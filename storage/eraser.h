@@ -3,7 +3,8 @@
 // With the checkpoint that calls a message dropped the journal says where its bytes are. Once that
 // is durable it is said again, so that the frame which holds the message is not the last one: only
 // there a half written frame would be taken for a torn flush. Then the bytes are overwritten, and
-// the words forgotten. After a crash they are found again, and all this begins anew.
+// the words forgotten. After a crash they are found again, and all this begins anew. Erasures that
+// follow each other in one segment share a sync.
 //
 // So a record that looks erased at a start is overwritten once more: the process before may have
 // left that in the page cache only; and where its sync had failed, no other one would ever bring it
@@ -50,8 +51,14 @@ class Eraser {
   bool on(const DiskDone& done, std::vector<StoreEvent>& events);
 
  private:
+  struct Unsynced {
+    Place word;
+    Place record;
+  };
+
   void prepare_compaction();
   bool choose();
+  void on_synced(DiskStatus status);
   void look_for_message(Slice bytes, Erasure& erasure);
   static bool holds_others(const RecordWalk& walk, const Log& log);
   void keep_others(const RecordWalk& walk, const Log& log);
@@ -67,7 +74,9 @@ class Eraser {
   DiskTicket ticket_;  // 0: nothing is under way
   Place writing_to_;   // segment 0: nowhere
   Place word_;         // of the erasure that is under way
-  Place looked_at_;    // the durable end when there was nothing to do
+  bool is_syncing_ = false;
+  std::vector<Unsynced> unsynced_;  // all in one segment
+  Place looked_at_;                 // the durable end when there was nothing to do
   // By this process, and durably. Several words may speak of one record.
   SortedSet<Place> overwritten_;
   std::string bytes_;

@@ -391,6 +391,7 @@ bool Ledger::note_erase(const Record& record, Place place) {
     segment->second.must_compact = true;
   } else {
     segments_.use(at.segment, 1, 0);
+    ++segment->second.erasures;
   }
   segments_.use(place.segment, 1, head_bytes);
   erasures_.insert_or_assign(place, Erasure{record.log, record.sequence, at, bytes});
@@ -407,7 +408,9 @@ void Ledger::forget_erasure(Place word) {
     return;
   }
   segments_.release(segment, 1, 0);
-  segments_.at(segment).is_stuck = false;  // whoever found a half written body may look again
+  if (SegmentUse& use = segments_.at(segment); --use.erasures == 0) {
+    use.is_stuck = false;  // compaction may have found a half written body
+  }
 }
 
 bool Ledger::is_being_erased(const Record& message, Place place) const {

@@ -75,6 +75,59 @@ TEST(Erase, goes_on_after_a_loss_of_power_at_any_moment) {
   }
 }
 
+// Deletes all messages of several segments, and returns their texts.
+std::vector<Text> erase_many(StoreWorld& world, std::size_t count) {
+  world.save_when_wanted();
+  world.open();
+  std::vector<Text> gone;
+  for (std::size_t sequence = 1; sequence <= count; ++sequence) {
+    world.append(1, 100, true, false);
+    gone.push_back(world.message(1, sequence));
+  }
+  world.settle();
+  for (std::size_t sequence = 1; sequence <= count; ++sequence) {
+    world.erase(1, sequence);
+  }
+  world.save(1, 0, 0);
+  return gone;
+}
+
+TEST(Erase, many_messages_share_their_syncs_and_one_compaction) {
+  constexpr std::size_t count = 1000;
+  StoreWorld world(1, small_store());
+  const std::vector<Text> gone = erase_many(world, count);
+  const std::uint64_t syncs = world.disk().synced_writes();
+  std::size_t reads = 0;
+  world.listener = [&](const std::string& line) {
+    reads += line.starts_with("    read ") ? 1U : 0U;
+  };
+  world.settle();
+  EXPECT_LT(world.disk().synced_writes() - syncs, count / 10);
+  EXPECT_LT(reads, 2 * count + count / 10);  // each erasure reads its run twice
+  world.disk().lose_power();
+  for (const Text& each : gone) {
+    ASSERT_FALSE(world.is_on_disk(*each));
+  }
+  EXPECT_EQ(world.trouble(), "");
+}
+
+TEST(Erase, many_half_overwritten_messages_are_no_damage) {
+  for (std::uint64_t seed = 0; seed < 30; ++seed) {
+    StoreWorld world(seed, small_store());
+    const std::vector<Text> gone = erase_many(world, 60);
+    for (std::size_t left = 60 + 5 * seed; left > 0; --left) {
+      world.finish_step(milliseconds(10));
+      world.let_disk_work(1);
+    }
+    world.crash(true, 0);
+    world.settle();
+    for (const Text& each : gone) {
+      ASSERT_FALSE(world.is_on_disk(*each)) << seed;
+    }
+    ASSERT_EQ(world.trouble(), "") << seed;
+  }
+}
+
 // A start reads from the page cache what never came to the disk.
 TEST(Erase, what_was_overwritten_in_the_page_cache_only_is_overwritten_again) {
   for (std::uint64_t seed = 0; seed < 10; ++seed) {
