@@ -128,7 +128,8 @@ void Standalone::end_round() {
     }
     host->end_round();
     // A local log need not drain for a checkpoint, so it does not wait until the store asks.
-    if (!host->log().is_in_memory() && host->checkpoints().is_due() && !host->is_ended()) {
+    // The store discards that of a memory stream, but saving it merges the thin pages of the index.
+    if (host->checkpoints().is_due() && !host->is_ended()) {
       host->save_checkpoint();
     }
   }

@@ -75,9 +75,12 @@ void fill_a_follower(TaskWorld& world) {
 // ---- cost follows live data ---------------------------------------------------------------------
 
 // Each round leaves one message behind among a thousand that are removed.
-void require_cheap_leftovers(TaskWorld& world, const std::function<void()>& churn) {
+void require_cheap_leftovers(TaskWorld& world, bool is_in_memory,
+                             const std::function<void()>& churn) {
   constexpr std::uint64_t rounds = 40;
-  constexpr std::uint64_t leftover_bytes_max = 160;  // a key itself takes about 100
+  // A key itself takes about 100, and a page 6,600. A memory stream also holds the payloads and the
+  // rows, and cannot shed its newest pages by a restart.
+  const std::uint64_t leftover_bytes_max = is_in_memory ? 1000 : 160;
   const auto charged_after_rounds = [&](const std::string& prefix) {
     for (std::uint64_t round = 0; round < rounds; ++round) {
       churn();
@@ -86,7 +89,11 @@ void require_cheap_leftovers(TaskWorld& world, const std::function<void()>& chur
     // Enough new names for a checkpoint. What a stream holds until then is no cost per message.
     publish_many(world, long_subjects("A.filler"), 4000);
     world.api("STREAM.PURGE.A", R"({"filter":"A.filler.>"})");
-    world.restart_all();
+    if (is_in_memory) {
+      world.wait(seconds(3));  // for the census
+    } else {
+      world.restart_all();
+    }
     world.end_faults();
     return stream_state_bytes(world);
   };
@@ -97,9 +104,11 @@ void require_cheap_leftovers(TaskWorld& world, const std::function<void()>& chur
               " bytes");
 }
 
+template <bool IsInMemory>
 void keep_old_keys(TaskWorld& world) {
-  world.create_stream("A", one_per_subject);
-  require_cheap_leftovers(world, [&world] {
+  world.create_stream("A",
+                      one_per_subject + std::string(IsInMemory ? R"(,"storage":"memory")" : ""));
+  require_cheap_leftovers(world, IsInMemory, [&world] {
     publish_many(
         world, [](std::uint64_t key) { return "A.busy." + number_text(key % 50); }, 1000,
         1 + world.random().below(7));
@@ -109,7 +118,7 @@ void keep_old_keys(TaskWorld& world) {
 void keep_dead_letters(TaskWorld& world) {
   world.create_stream("A", R"(,"retention":"workqueue")");
   add_consumer(world, "C", R"("ack_policy":"explicit","filter_subject":"A.job.*")");
-  require_cheap_leftovers(world, [&world] {
+  require_cheap_leftovers(world, false, [&world] {
     publish_many(
         world, [](std::uint64_t job) { return "A.job." + number_text(job % 50); }, 1000);
     consume(world, "C", 1000, true);
@@ -412,7 +421,8 @@ std::vector<Task> memory_tasks() {
       {.name = "memory/sensors", .play = store_sensor_readings, .nodes = {3, 1}},
       {.name = "memory/full_bucket", .play = fill_a_bucket, .nodes = {3, 1}},
       {.name = "memory/full_follower", .play = fill_a_follower, .nodes = {3}},
-      {.name = "memory/old_keys", .play = keep_old_keys, .nodes = {1, 3}},
+      {.name = "memory/old_keys", .play = keep_old_keys<false>, .nodes = {1, 3}},
+      {.name = "memory/old_keys_in_memory", .play = keep_old_keys<true>, .nodes = {1}},
       // Only pages in the cache are merged.
       {.name = "memory/dead_letters",
        .play = keep_dead_letters,
