@@ -40,11 +40,14 @@ void MemoryRecovery::update(const RaftGroup& group, const CatalogueStream& strea
     return;
   }
   const Instant now = context_.step.now;
-  Poll& poll = polls_.try_emplace(group.id(), Poll{{}, 0, 0, now, now + seconds(10)}).first->second;
+  constexpr Duration warning_delay = seconds(10);
+  Poll& poll =
+      polls_.try_emplace(group.id(), Poll{{}, 0, 0, now, now + warning_delay}).first->second;
   // A leader has sent entries since the others answered. Their answers would make this replica the
   // survivor, and its proposal would depose that leader.
   if (poll.responses[self].last != group.log().last()) {
     poll.responses.clear();
+    poll.next_warning = std::max(poll.next_warning, now + warning_delay);
   }
   poll.responses[self] = replica_status(self, &group);
   std::vector<ReplicaStatus> all;
