@@ -279,6 +279,42 @@ void bridge_through_an_outage(TaskWorld& world) {
   panel.disconnect();
 }
 
+// Each burst needs seconds to cross a link, while a sensor's readings flow the other way.
+void publish_over_slow_links(TaskWorld& world) {
+  constexpr std::uint64_t bursts = 5;
+  constexpr std::uint64_t burst_size = 200;
+  MqttDevice bridge(world, {.id = "bridge", .is_persistent = false, .filter = "home/#"});
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  bridge.server = &world.nodes()[0];
+  sensor.server = &world.nodes()[2];
+  bridge.subscribe();
+  sensor.connect();
+  world.create_stream("queue");
+  const bool is_stream_remote = one_in(world, 2);
+  move_leader(world, "queue", is_stream_remote ? 1 : 0);
+  move_leader(world, "$MQTT_state", is_stream_remote ? 0 : 1);
+  for (std::uint32_t node = 0; node < 3; ++node) {
+    world.stage().network.set_rate(node, (node + 1) % 3, 125'000);
+    world.stage().network.add_latency(node, (node + 1) % 3, milliseconds(draw(world, 100)));
+  }
+  for (std::uint64_t sent = 0; sent < bursts * burst_size;) {
+    const Instant start = world.now();
+    do {
+      bridge.send({"queue/" + std::string(1000, 'a'), ++sent, 1});
+    } while (sent % burst_size != 0);
+    while (bridge.acknowledged.size() < sent) {
+      require(world.now() - start < seconds(6), "repeated batches congest a slow link");
+      sensor.send({"home/reading", 1, 0});
+      bridge.stay_connected();
+      world.wait(milliseconds(20));
+    }
+  }
+  require(number_in(world.api("STREAM.INFO.queue"), "messages") == bursts * burst_size,
+          "a slow link loses or repeats messages");
+  bridge.disconnect();
+  sensor.disconnect();
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_stream_tasks() {
@@ -288,6 +324,10 @@ std::vector<Task> mqtt_stream_tasks() {
       {.name = "features/mqtt_stream_disconnect", .play = leave_before_a_crash, .nodes = {3}},
       {.name = "features/mqtt_stream_return", .play = return_during_an_outage, .nodes = {3}},
       {.name = "features/mqtt_stream_expiry", .play = expire_during_an_outage, .nodes = {3}},
+      {.name = "features/mqtt_stream_slow_links",
+       .play = publish_over_slow_links,
+       .nodes = {3},
+       .store_mib = 64},
       {.name = "features/mqtt_reused_packet_id", .play = reuse_a_packet_id, .nodes = {3, 1}},
       {.name = "features/mqtt_bridge_echo", .play = bridge_through_an_outage, .nodes = {3}},
       {.name = "features/mqtt_stream_handover",

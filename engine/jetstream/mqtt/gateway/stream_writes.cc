@@ -15,6 +15,9 @@ constexpr std::int64_t attempts_max = 40;
 constexpr std::size_t batch_messages_max = 1024;
 constexpr std::size_t batch_bytes_max = std::size_t{256} << 10U;
 
+// Keeps the position of a message. The leader refuses it.
+std::string placeholder() { return encode(Publish()); }
+
 }  // namespace
 
 void StreamWrites::add(const StateMessage& message, const Outcome& outcome, Ticket ticket,
@@ -56,6 +59,11 @@ void StreamWrites::on_reply(const StoreReply& reply) {
     return;
   }
   Queue& queue = *found->second;
+  if (reply.errors.empty()) {
+    drop_qos_0(queue);
+  } else {
+    queue.attempts = 0;
+  }
   SortedSet<ConnectionNumber> refused;
   for (const std::string& error : reply.errors) {
     if (!error.empty() && queue.writes.front().is_repeated) {
@@ -73,10 +81,18 @@ void StreamWrites::on_reply(const StoreReply& reply) {
     cancel(queue, refused);
   }
   queue.batch_size = 0;
-  queue.attempts = 0;
   queue.send_at = {};
   if (queue.writes.empty()) {
     queues_.erase(found);
+  }
+}
+
+// An earlier leader may have stored the batch.
+void StreamWrites::drop_qos_0(Queue& queue) {
+  for (std::size_t at = 0; at < queue.batch_size; ++at) {
+    if (queue.writes[at].ticket.qos_0_bytes > 0) {
+      queue.writes[at].publish = placeholder();
+    }
   }
 }
 
@@ -108,27 +124,28 @@ void StreamWrites::run() {
   }
 }
 
-void StreamWrites::send(std::string_view stream, Queue& queue) {
-  if (queue.batch_size == 0) {
-    queue.batch = ++batches_;
-    queue.batch_size = std::min(queue.writes.size(), batch_messages_max);
-  }
+std::string StreamWrites::take_batch(Queue& queue) {
+  queue.batch = ++batches_;
   std::string messages;
-  std::size_t count = 0;
-  for (; count < queue.batch_size && messages.size() < batch_bytes_max; ++count) {
-    Write& write = queue.writes[count];
-    if ((write.ticket.qos_0_bytes > 0 && queue.attempts > 1) ||
-        abandoned_.contains(write.ticket.connection)) {
-      write.publish = encode(Publish());  // keeps its position; the leader refuses it
+  while (queue.batch_size < std::min(queue.writes.size(), batch_messages_max) &&
+         messages.size() < batch_bytes_max) {
+    Write& write = queue.writes[queue.batch_size++];
+    if (abandoned_.contains(write.ticket.connection)) {
+      write.publish = placeholder();
     }
     messages += write.publish;
   }
-  queue.batch_size = count;
+  return messages;
+}
+
+void StreamWrites::send(std::string_view stream, Queue& queue) {
+  const std::string messages = queue.batch_size == 0 ? take_batch(queue) : std::string();
   queue.send_at = step_.now + retry_interval;
   const StoreRequest request{gateway_, stream, queue.batch, queue.metadata_index, messages};
   if (!bus_.send_to_leader(stream, {account_.name(), request})) {
     --queue.attempts;  // the relay ends that wait
     queue.send_at = step_.now + retry_interval / 10;
+    queue.batch_size = messages.empty() ? queue.batch_size : 0;
   }
 }
 

@@ -1,6 +1,8 @@
 // StreamWrites: stores a gateway's QoS 1 and 2 messages in user streams. Each stream has one batch
-// outstanding, which is repeated until its leader answers; that keeps the order across elections.
-// A QoS 0 message takes this path only to stay behind earlier ones, and is never repeated.
+// outstanding, which keeps the order across elections. Until the leader answers, the gateway
+// repeats only the batch's number. A leader that lacks the batch stores it as empty and answers so
+// (ADR 185). A QoS 0 message takes this path only to stay behind earlier ones, and is never
+// repeated.
 #pragma once
 
 #include <functional>
@@ -55,6 +57,8 @@ class StreamWrites {
   };
 
   void cancel(Queue& queue, const SortedSet<ConnectionNumber>& connections);
+  static void drop_qos_0(Queue& queue);
+  std::string take_batch(Queue& queue);
   void send(std::string_view stream, Queue& queue);
 
   StepContext& step_;

@@ -11,6 +11,7 @@ constexpr Duration retry_interval = milliseconds(250);
 constexpr Duration heartbeat_interval = seconds(1);
 // Longer than an election and the start of a coordinator.
 constexpr Duration stall_max = seconds(3);
+constexpr Duration round_trip_max = seconds(2);  // a lost batch is repeated before that stall
 constexpr std::uint64_t acknowledge_bytes = std::uint64_t{256} << 10U;
 
 }  // namespace
@@ -29,8 +30,10 @@ bool Uplink::on_frame(const Frame& frame) {
     reopen();
     return false;
   }
-  if (has_batch() && frame.batch < batch_ &&
-      (!is_open() || step_.now >= batch_sent_at_ + retry_interval)) {
+  // On a slow link, events and the answers to earlier heartbeats arrive before the batch does.
+  const bool is_lost =
+      frame.events.empty() && step_.now >= batch_sent_at_ + last_round_trip_ + retry_interval;
+  if (has_batch() && frame.batch < batch_ && (!is_open() || is_lost)) {
     must_send_batch_ = true;
   }
   if (!is_open()) {
@@ -59,6 +62,7 @@ void Uplink::begin_batch(std::string_view commands) {
 
 void Uplink::end_batch() {
   commands_ = {};
+  last_round_trip_ = std::min(step_.now - batch_sent_at_, round_trip_max);
   note_progress();
 }
 

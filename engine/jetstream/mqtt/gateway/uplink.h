@@ -1,6 +1,6 @@
 // Uplink: a gateway's end of its channel to the coordinator (ADR 58).
 //
-// One batch is outstanding at a time, and is repeated until it is answered. After a lost frame or
+// One batch is outstanding at a time, and is repeated if it has not arrived. After a lost frame or
 // a change of the coordinator the uplink opens a new channel.
 #pragma once
 
@@ -59,6 +59,7 @@ class Uplink {
   Slice commands_;
   bool must_send_batch_ = false;
   Instant batch_sent_at_;
+  Duration last_round_trip_;  // of the previous batch
   Instant send_at_;
   Duration silence_;  // the sum of the unanswered intervals, which excludes pauses of this server
   Duration stall_;    // likewise, since the last progress
