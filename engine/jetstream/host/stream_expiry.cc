@@ -13,14 +13,20 @@ namespace rubus {
 
 namespace {
 
-constexpr Duration poll_interval = milliseconds(20);
-
-// How far expiry stays behind, so that a schedule runs before what expires after its due time.
-Duration schedule_delay(const Stream& stream, WallTime wall) {
-  const ScheduleTable::Queue& queue = stream.schedules().queue();
-  return queue.empty() || stream.config().is_sealed
-             ? Duration()
-             : wall - std::clamp(queue.begin()->first, wall - seconds(5), wall);
+// A schedule that became due during its lifetime gets some time to run. Its page must be loaded.
+bool is_about_to_run(const Stream& stream, std::uint64_t sequence, WallTime wall) {
+  const std::optional<WallTime> due = stream.schedules().due(sequence);
+  if (!due.has_value() || stream.config().is_sealed) {
+    return false;
+  }
+  const WallTime stored = stream.messages().time_bound(sequence);
+  const Duration age = wall - stored;
+  const Duration max_age = stream.config().max_age;
+  Duration lifetime = max_age > Duration() ? max_age : age;
+  for (const auto& [same, ttl] : stream.times_to_live(sequence, sequence + 1)) {
+    lifetime = std::min(lifetime, ttl);
+  }
+  return lifetime <= age && age < lifetime + seconds(5) && *due <= stored + lifetime;
 }
 
 }  // namespace
@@ -70,7 +76,8 @@ bool StreamExpiry::waits_for_commits() const {
 }
 
 void StreamExpiry::expire() {
-  if (is_frozen() || waits_for_commits()) {
+  // Searching again in each step could leave no work for the schedules that expiry waits for.
+  if (is_frozen() || waits_for_commits() || step_.now < retry_at_) {
     return;
   }
   constexpr std::uint64_t work_per_search = 6;
@@ -83,13 +90,13 @@ void StreamExpiry::expire() {
   const WallTime wall = clock_.read(stream_, step_.wall, step_.now);
   log_lag();
   const std::uint64_t last = last_expirable();
-  ExpiredEntry entry{future_messages_.take_expired(stream_,
-                                                   wall - schedule_delay(stream_, step_.wall),
-                                                   step_.now, count_max, age_lead(wall), last)};
-  const std::size_t kept =
-      std::erase_if(entry.sequences, [last](std::uint64_t each) { return each > last; });
+  ExpiredEntry entry{
+      future_messages_.take_expired(stream_, wall, step_.now, count_max, age_lead(wall), last)};
+  const std::size_t kept = std::erase_if(entry.sequences, [&](std::uint64_t each) {
+    return each > last || is_about_to_run(stream_, each, step_.wall);
+  });
   stream_.messages().pages().charge(kept * work_per_search);
-  retry_at_ = kept > 0 && entry.sequences.empty() ? step_.now + poll_interval : Instant();
+  retry_at_ = kept > 0 && entry.sequences.empty() ? step_.now + milliseconds(20) : Instant();
   if (entry.sequences.empty()) {
     return;
   }
@@ -117,12 +124,10 @@ Instant StreamExpiry::next_due() {
   Instant due =
       std::min(future_messages_.next_due(stream_), clock_.catches_up_at(stream_, step_.now));
   if (const std::optional<WallTime> expiry = stream_.next_expiry(age_lead(wall))) {
-    const bool waits = *expiry <= wall && *expiry > wall - schedule_delay(stream_, step_.wall);
     // At most an hour from now, because the wall clock may be set.
-    due = std::min(due,
-                   step_.now + (waits ? poll_interval : std::min(*expiry - wall, seconds(3600))));
+    due = std::min(due, step_.now + std::min(*expiry - wall, seconds(3600)));
   }
-  return std::max(due, waits_for_commits() ? step_.now + poll_interval : retry_at_);
+  return std::max(due, waits_for_commits() ? step_.now + milliseconds(20) : retry_at_);
 }
 
 // The subjects that lose their last message, unless that is a marker or is being purged.

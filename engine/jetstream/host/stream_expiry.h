@@ -61,7 +61,7 @@ class StreamExpiry {
   ExpiryClock clock_;
   FutureMessages future_messages_;
   RecentCommits recent_commits_;
-  Instant retry_at_;  // while the due messages are in their grace period
+  Instant retry_at_;  // while the due messages are in their grace period, or about to run
 };
 
 }  // namespace rubus

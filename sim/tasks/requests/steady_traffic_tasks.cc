@@ -247,6 +247,12 @@ void expire_across_step_downs(TaskWorld& world) {
 
 enum class Producer : std::uint8_t { source, markers, schedules, count };
 
+// Headers without their empty last line.
+std::string schedule_in(TaskWorld& world, Duration delay) {
+  return "NATS/1.0\r\nNats-Schedule-Target: A.run\r\nNats-Schedule: @at " +
+         go_time_text(world.nodes()[0].wall() + delay) + "\r\n";
+}
+
 // Makes stream A produce messages now or later.
 void produce(TaskWorld& world, Producer producer, std::uint64_t tick) {
   const std::string name = number_text(tick);
@@ -254,12 +260,8 @@ void produce(TaskWorld& world, Producer producer, std::uint64_t tick) {
     world.send({"O.x", "", "", "reading"});
   } else if (producer == Producer::markers) {
     world.send({"A." + name, "", "NATS/1.0\r\nNats-TTL: 3s\r\n\r\n", "reading"});
-  } else if (tick < 200) {  // equal intervals would all end on a whole second
-    const std::string interval = number_text(1000 + 5 * tick) + "ms";
-    world.send({"A." + name, "",
-                "NATS/1.0\r\nNats-Schedule-Target: A.run\r\nNats-Schedule: @every " + interval +
-                    "\r\n\r\n",
-                ""});
+  } else {
+    world.send({"A." + name, "", schedule_in(world, seconds(3)) + "\r\n", ""});
   }
 }
 
@@ -317,11 +319,8 @@ void run_schedules_that_expire(TaskWorld& world) {
   world.subscribe("run");
   constexpr std::uint64_t schedules = 20;
   for (std::uint64_t each = 0; each < schedules; ++each) {
-    world.send({"A." + number_text(each), "",
-                "NATS/1.0\r\nNats-Schedule-Target: A.run\r\nNats-Schedule: @at " +
-                    go_time_text(world.nodes()[0].wall() + seconds(2)) +
-                    (has_max_age ? "" : "\r\nNats-TTL: 2s") + "\r\n\r\n",
-                ""});
+    const std::string ttl = has_max_age ? "" : "Nats-TTL: 2s\r\n";
+    world.send({"A." + number_text(each), "", schedule_in(world, seconds(2)) + ttl + "\r\n", ""});
     world.wait(milliseconds(80));
   }
   if (one_in(world, 2)) {
@@ -333,6 +332,25 @@ void run_schedules_that_expire(TaskWorld& world) {
   }
   world.wait(seconds(10));
   require(world.take_received().size() == schedules, "a schedule expires instead of running");
+}
+
+// During an outage one schedule becomes due, and then a key and a schedule that was not due expire.
+void expire_beside_a_due_schedule(TaskWorld& world) {
+  world.create_stream("A", R"(,"allow_msg_schedules":true,"allow_msg_ttl":true)");
+  world.send({"A.due", "", schedule_in(world, milliseconds(500)) + "\r\n", ""});
+  world.send({"A.late", "", schedule_in(world, milliseconds(1500)) + "Nats-TTL: 1s\r\n\r\n", ""});
+  world.send({"A.key", "", "NATS/1.0\r\nNats-TTL: 1s\r\n\r\n", "value"});
+  world.wait(milliseconds(300));
+  world.inject({FaultKind::outage, {0, 1, 2}, {}, 2'000'000, 0});
+  world.wait(seconds(1));
+  world.eventually(seconds(30), "an expired key stays", [&world] {
+    const std::string answer(
+        world.request("$JS.API.STREAM.MSG.GET.A", R"({"last_by_subj":"A.key"})").payload());
+    require(number_in(answer, "seq") == 0, "a get returns an expired value");
+    return mentions(answer, "10037");
+  });
+  world.end_faults();
+  require(number_in(world.api("STREAM.INFO.A"), "last_seq") == 4, "the wrong schedules run");
 }
 
 // The ack is in time, but a relay holds it beyond the deadline.
@@ -364,6 +382,7 @@ std::vector<Task> steady_traffic_tasks() {
       {.name = "flushes/held_acks", .play = acknowledge_during_a_checkpoint},
       {.name = "flushes/held_markers", .play = get_after_a_failed_step_down},
       {.name = "flushes/held_schedules", .play = run_schedules_that_expire},
+      {.name = "flushes/held_expiry", .play = expire_beside_a_due_schedule},
       {.name = "flushes/held_redelivery", .play = redeliver_between_checkpoints},
       {.name = "flushes/held_requests", .play = delete_after_creating},
       {.name = "flushes/endless_growth", .play = grow_onto_slow_disks},
