@@ -128,8 +128,9 @@ void Standalone::end_round() {
     }
     host->end_round();
     // A local log need not drain for a checkpoint, so it does not wait until the store asks.
-    // The store discards that of a memory stream, but saving it merges the thin pages of the index.
-    if (host->checkpoints().is_due() && !host->is_ended()) {
+    if (host->log().is_in_memory()) {
+      host->compact_index();
+    } else if (host->checkpoints().is_due() && !host->is_ended()) {
       host->save_checkpoint();
     }
   }

@@ -162,6 +162,7 @@ class StreamHost {
   // False while the state cannot be saved yet, although the stream may serve.
   bool is_ready_for_checkpoint() const;
   void save_checkpoint();
+  void compact_index() { checkpoints_.compact_index(); }
 
   template <class V>
   void visit(V& v) const {

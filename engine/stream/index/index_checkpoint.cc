@@ -70,20 +70,29 @@ std::vector<SubjectNumber> unlisted_subjects(const MessagePage& page,
 
 // ---- saving -------------------------------------------------------------------------------------
 
+// A merged page keeps four bytes per message in memory. That pays at once if few messages are left,
+// or if the subjects cost more anyway.
+void IndexCheckpoint::merge_thin_pages(std::uint64_t bytes_max) {
+  const bool has_many_subjects =
+      table_.messages() < table_.subjects().size() * SubjectTable::listed_messages_min;
+  const std::uint64_t row_bytes =
+      12 + table_.subjects().name_bytes() / std::max<std::size_t>(1, table_.subjects().size());
+  table_.pages().merge_thin_pages(has_many_subjects ? MessagePage::rows_max * 3 / 8 : 32,
+                                  bytes_max / row_bytes);
+}
+
+void IndexCheckpoint::compact(std::uint64_t merged_bytes_max) {
+  merge_thin_pages(merged_bytes_max);
+  table_.on_saved();
+}
+
 void IndexCheckpoint::save(std::vector<CheckpointPart>& parts, bool is_extended,
                            std::uint64_t merged_bytes_max, std::uint64_t erased_pages_max) {
   ensure(!table_.is_loading(), "a checkpoint is saved from a complete index");
   PageSet& pages = table_.pages();
   save_subjects(parts, is_extended);
   if (is_extended) {
-    // A merged page keeps four bytes per message in memory. That pays at once if few messages are
-    // left, or if the subjects cost more anyway.
-    const bool has_many_subjects =
-        table_.messages() < table_.subjects().size() * SubjectTable::listed_messages_min;
-    const std::uint64_t row_bytes =
-        12 + table_.subjects().name_bytes() / std::max<std::size_t>(1, table_.subjects().size());
-    pages.merge_thin_pages(has_many_subjects ? MessagePage::rows_max * 3 / 8 : 32,
-                           merged_bytes_max / row_bytes);
+    merge_thin_pages(merged_bytes_max);
   }
   if (is_extended && table_.gaps().take_change()) {
     parts.push_back({index_keys::gaps, table_.gaps().encode()});

@@ -60,6 +60,8 @@ class IndexCheckpoint {
   // it leaves those before the first message to drop_purged_parts(). See ADR 148.
   void save(std::vector<CheckpointPart>& parts, bool is_extended, std::uint64_t merged_bytes_max,
             std::uint64_t erased_pages_max = UINT64_MAX);
+  // In place of save(), for an index that is never read again: only merges its thin pages.
+  void compact(std::uint64_t merged_bytes_max);
   // Call after the checkpoint's request, and after a restore() that has found such parts.
   void drop_purged_parts(LogId log, StoreWishes& store);
   bool has_purged_parts() const { return has_purged_parts_; }
@@ -88,6 +90,7 @@ class IndexCheckpoint {
   bool on_rows(std::uint64_t key, std::string_view bytes);
 
  private:
+  void merge_thin_pages(std::uint64_t bytes_max);
   void save_purge_bound(std::vector<CheckpointPart>& parts);
   void save_subjects(std::vector<CheckpointPart>& parts, bool may_list);
   void save_page(std::uint64_t first, std::vector<CheckpointPart>& parts);

@@ -205,6 +205,13 @@ void StreamCheckpoints::save() {
   drop_purged_parts();
 }
 
+void StreamCheckpoints::compact_index() {
+  if (log_.last() - index_ >= replayed_entries_max) {
+    index_ = log_.last();
+    state_.index().compact(index_bytes_max());
+  }
+}
+
 void StreamCheckpoints::drop_purged_parts() {
   if (!log_.is_in_memory()) {
     state_.index().drop_purged_parts(log_.id(), *context_.step.store);

@@ -39,6 +39,8 @@ class StreamCheckpoints {
   void note_replayed(std::uint64_t bytes) { replayed_bytes_ += bytes; }
   // The state must match the end of the log, and a replicated log must be committed.
   void save();
+  // For a stream that needs no checkpoints: shrinks its index as often as they would.
+  void compact_index();
   // Call only while the store is ready.
   void drop_purged_parts();
   // Returns false if the parts are malformed.
