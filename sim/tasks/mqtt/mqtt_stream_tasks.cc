@@ -304,15 +304,39 @@ void publish_over_slow_links(TaskWorld& world) {
     } while (sent % burst_size != 0);
     while (bridge.acknowledged.size() < sent) {
       require(world.now() - start < seconds(6), "repeated batches congest a slow link");
-      sensor.send({"home/reading", 1, 0});
+      sensor.send({"home/reading", 1, 1});
       bridge.stay_connected();
       world.wait(milliseconds(20));
     }
   }
   require(number_in(world.api("STREAM.INFO.queue"), "messages") == bursts * burst_size,
           "a slow link loses or repeats messages");
+  world.wait(seconds(3));  // for the followers
   bridge.disconnect();
   sensor.disconnect();
+}
+
+// No queue holds the messages of a clean member, but QoS 2 makes the log record their batches.
+void share_across_step_downs(TaskWorld& world) {
+  MqttDevice member(world, {.id = "member", .is_persistent = false, .filter = "$share/g/queue/#"});
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  member.subscribe();
+  constexpr std::uint64_t count = 400;
+  for (std::uint64_t number = 1; number <= count; ++number) {
+    sensor.send({"queue/a", number, 2});
+    if (number % 80 == 40) {
+      world.send({"$JS.API.STREAM.LEADER.STEPDOWN.$MQTT_state", "ignored", "", ""});
+    }
+    member.stay_connected();
+    world.wait(milliseconds(10));
+  }
+  sensor.await_replies();
+  member.listen_until_silence();
+  require(member.delivered.size() == count,
+          "a step-down loses or repeats the messages of a shared subscription: " +
+              number_text(member.delivered.size()));
+  sensor.disconnect();
+  member.disconnect();
 }
 
 }  // namespace
@@ -328,6 +352,7 @@ std::vector<Task> mqtt_stream_tasks() {
        .play = publish_over_slow_links,
        .nodes = {3},
        .store_mib = 64},
+      {.name = "features/mqtt_shared_step_downs", .play = share_across_step_downs, .nodes = {3}},
       {.name = "features/mqtt_reused_packet_id", .play = reuse_a_packet_id, .nodes = {3, 1}},
       {.name = "features/mqtt_bridge_echo", .play = bridge_through_an_outage, .nodes = {3}},
       {.name = "features/mqtt_stream_handover",

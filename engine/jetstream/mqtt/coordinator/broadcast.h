@@ -28,6 +28,11 @@ class Broadcast {
   // What outcomes for this channel must wait for; 0: nothing.
   std::uint64_t round_to_await(const Channel& channel) const;
   bool may_send(const Channel& channel) const;
+  void send_ready(Channel& channel) const {
+    while (may_send(channel)) {
+      channel.send_next();
+    }
+  }
 
   void on_opened(Channel& channel);
   void on_closed(const Channel& channel);

@@ -28,8 +28,8 @@ Coordinator::Coordinator(JetStreamContext& context, Bus& bus, RandomStream& rand
 }
 
 bool Coordinator::leads(const StreamHost* host) const {
-  return host != nullptr && host->number() == host_number_ && host->leads() &&
-         host->log().term() == term_;
+  return host != nullptr && host->number() == host_number_ && host->log().term() == term_ &&
+         (host->leads() || (host->log().is_leader() && !host->log().may_append()));
 }
 
 void Coordinator::note_contact(GatewayId gateway) {
@@ -42,6 +42,9 @@ void Coordinator::on_request(const Request& request, GatewayTime sent_at) {
     return;
   }
   if (known == nullptr || request.channel > known->number()) {
+    if (!log_.host.leads()) {
+      return;  // a new channel may need an entry, so the gateway has to ask again
+    }
     close_channel(request.gateway);
     channels_[request.gateway] =
         std::make_unique<Channel>(log_, bus_, request, random_.next() | 1U);
@@ -53,7 +56,11 @@ void Coordinator::on_request(const Request& request, GatewayTime sent_at) {
 
 void Coordinator::run() {
   if (!log_.host.serves()) {
-    return;  // it drains for a checkpoint
+    // It drains for a checkpoint, or hands over. A successor would not repeat unstored deliveries.
+    for (const auto& [gateway, channel] : channels_) {
+      broadcast_.send_ready(*channel);
+    }
+    return;
   }
   broadcast_.run();
   const auto hopeless = std::find_if(channels_.begin(), channels_.end(), [](const auto& each) {
@@ -91,9 +98,7 @@ void Coordinator::run() {
   for (const auto& [gateway, channel] : channels_) {
     channel->seal();
     feeds_.open_returned(*channel);
-    while (broadcast_.may_send(*channel)) {
-      channel->send_next();
-    }
+    broadcast_.send_ready(*channel);
   }
   log_.end_entry();
 }
@@ -165,6 +170,10 @@ void Coordinator::close_channel(GatewayId gateway) {
 Instant Coordinator::wake_at() const {
   const Instant now = log_.context.step.now;
   const Instant later = now + milliseconds(20);  // a commit usually causes a step before then
+  if (std::ranges::any_of(channels_,
+                          [this](const auto& each) { return broadcast_.may_send(*each.second); })) {
+    return now;
+  }
   if (!log_.host.serves()) {
     return later;
   }
@@ -174,9 +183,6 @@ Instant Coordinator::wake_at() const {
                 contacts_.empty() ? Instant::never() : tick_at_,
                 is_removing_gateway_ || log_.may_have_unreferenced() ? now : Instant::never()});
   for (const auto& [gateway, channel] : channels_) {
-    if (broadcast_.may_send(*channel)) {
-      return now;
-    }
     if (channel->has_unsealed()) {
       return now;
     }

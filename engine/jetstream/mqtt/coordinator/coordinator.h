@@ -17,6 +17,7 @@ class Coordinator {
   Coordinator& operator=(const Coordinator&) = delete;
 
   // The other methods may be called only while this is true of the account's state stream.
+  // It stays true during a leadership transfer.
   bool leads(const StreamHost* host) const;
   void on_request(const Request& request, GatewayTime sent_at);
   void run();
