@@ -17,8 +17,9 @@ constexpr std::uint64_t segments_per_work = 8;
 
 }  // namespace
 
-void Cleaner::finish_step(const SpacePressure& pressure) {
-  if (std::exchange(pressure_, pressure) != pressure) {
+void Cleaner::finish_step(Instant now, const SpacePressure& pressure) {
+  const bool is_rewrite_due = policy_.advance(now, scribe_.erasures());
+  if (std::exchange(pressure_, pressure) != pressure || is_rewrite_due) {
     look_again();
   }
   work_.renew(journal_.settings().compaction_work);

@@ -47,7 +47,8 @@ class Cleaner {
     return is_reading_ && (ticket == scan_.ticket() || ticket == live_scan_.ticket());
   }
   bool is_working() const { return segment_ != 0; }
-  void finish_step(const SpacePressure& pressure);
+  void finish_step(Instant now, const SpacePressure& pressure);
+  Instant wake_at() const { return policy_.wake_at(); }
   // True if finish_step() has stopped only because its work was spent.
   bool wants_step() const { return wants_step_; }
   // Whether it was an answer to the cleaner.

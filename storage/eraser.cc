@@ -29,15 +29,20 @@ void Eraser::prepare_compaction() {
     return;
   }
   looked_at_ = journal_.durable_end();
-  for (const auto& [word, erasure] : ledger_.erasures()) {
-    const std::uint32_t segment = erasure.place.segment;
-    needs_checkpoint_ = needs_checkpoint_ || ledger_.segments().at(segment).held > 0;
-    if (segment == journal_.end().place.segment) {
-      journal_.roll();
-      word_ = word;
-      say_again(erasure);  // the new segment needs a first record
-      return;
-    }
+  if (ledger_.erasures().empty()) {
+    return;
+  }
+  for (const auto& [segment, use] : ledger_.segments().all()) {
+    needs_checkpoint_ = needs_checkpoint_ || (use.erasures > 0 && use.held > 0);
+  }
+  const std::uint32_t newest = journal_.end().place.segment;
+  const auto found =
+      std::find_if(ledger_.erasures().lower_bound({newest, 0}), ledger_.erasures().end(),
+                   [newest](const auto& each) { return each.second.place.segment == newest; });
+  if (found != ledger_.erasures().end()) {
+    journal_.roll();
+    word_ = found->first;
+    say_again(found->second);  // the new segment needs a first record
   }
 }
 

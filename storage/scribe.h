@@ -43,6 +43,7 @@ class Scribe {
   void cut(Log& log, std::uint64_t id, std::uint64_t after);
   // Where the messages lie that are to be overwritten.
   void say_erasures(Log& log, std::uint64_t id);
+  std::uint64_t erasures() const { return erasures_; }  // that say_erasures() has written
   // Begins a save of parts that take `bytes` with their heads, and returns its number, which they
   // carry; no other has it. The parts and their commit lie in one frame: they count together, and
   // are never in different segments, of which one goes earlier.
@@ -75,6 +76,7 @@ class Scribe {
   std::deque<Full> full_;
   std::string writing_;
   DiskTicket ticket_;  // 0: nothing is being written
+  std::uint64_t erasures_ = 0;
   bool has_turned_ = false;
   std::uint64_t bytes_until_turn_ = 0;
 };

@@ -326,7 +326,7 @@ void Store::finish_step(Instant now, std::vector<DiskOp>& disk) {
       cleaner_.note_change();
     }
     if (!sweeper_.wants_step()) {
-      cleaner_.finish_step(space_.pressure());
+      cleaner_.finish_step(now, space_.pressure());
     }
     if (space_.is_full()) {
       journal_.hurry();  // space returns only after checkpoints and copies are durable
@@ -347,7 +347,7 @@ Instant Store::wake_at() const {
   return recovery_ != nullptr
              ? Instant::never()
              : std::min({journal_.wake_at(), superblocks_.wake_at(), erase_at_, space_.wake_at(),
-                         throttle_.wake_at(), maintenance_retry_.due_at()});
+                         throttle_.wake_at(), maintenance_retry_.due_at(), cleaner_.wake_at()});
 }
 
 Log& Store::log_of(LogId id) {

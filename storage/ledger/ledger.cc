@@ -387,11 +387,11 @@ bool Ledger::note_erase(const Record& record, Place place) {
       (is_starting_ && std::uint64_t{at.offset} + bytes > segment->second.file_bytes)) {
     return true;
   }
+  ++segment->second.erasures;
   if (erases_by_compaction_) {
     segment->second.must_compact = true;
   } else {
     segments_.use(at.segment, 1, 0);
-    ++segment->second.erasures;
   }
   segments_.use(place.segment, 1, head_bytes);
   erasures_.insert_or_assign(place, Erasure{record.log, record.sequence, at, bytes});
@@ -404,12 +404,11 @@ void Ledger::forget_erasure(Place word) {
   const std::uint32_t segment = found->second.place.segment;
   erasures_.erase(found);
   segments_.release(word.segment, 1, head_bytes);
-  if (erases_by_compaction_) {
-    return;
-  }
-  segments_.release(segment, 1, 0);
-  if (SegmentUse& use = segments_.at(segment); --use.erasures == 0) {
-    use.is_stuck = false;  // compaction may have found a half written body
+  SegmentUse& use = segments_.at(segment);
+  --use.erasures;
+  if (!erases_by_compaction_) {
+    use.is_stuck = use.is_stuck && use.erasures > 0;  // it may have had a half written body
+    segments_.release(segment, 1, 0);
   }
 }
 
@@ -526,9 +525,11 @@ void Ledger::forget_chunks(Log& log, std::uint64_t first, std::uint64_t end) {
 
 void Ledger::remove_segment(std::uint32_t segment) {
   std::vector<Place> finished;
-  for (const auto& [word, erasure] : erasures_) {
-    if (erasure.place.segment == segment) {
-      finished.push_back(word);
+  const std::uint32_t count = segments_.at(segment).erasures;
+  for (auto at = erasures_.lower_bound({segment, 0}); finished.size() < count; ++at) {
+    ensure(at != erasures_.end(), "an erase record follows its message");
+    if (at->second.place.segment == segment) {
+      finished.push_back(at->first);
     }
   }
   for (const Place word : finished) {

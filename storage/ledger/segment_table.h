@@ -19,7 +19,7 @@ struct SegmentUse {
   std::uint64_t file_bytes = 0;
   std::uint64_t chain = 0;        // hash of its last frame; 0: not full, or nobody knows
   std::uint32_t held = 0;         // of the uses: logs with entries here that no checkpoint covers
-  std::uint32_t erasures = 0;     // of the uses: messages that have yet to be overwritten
+  std::uint32_t erasures = 0;     // that wait for its messages
   bool is_stuck = false;          // something in it cannot be read, so it cannot be cleaned
   Place unused_since;             // the journal's end then; segment 0: not looked at yet
   bool is_leaving = false;        // it is being removed

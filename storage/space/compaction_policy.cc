@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <utility>
 
 namespace rubus {
 
@@ -35,12 +36,26 @@ std::uint64_t freed_share(const SegmentUse& use, const SpacePressure& pressure) 
 
 }  // namespace
 
+bool CompactionPolicy::advance(Instant now, std::uint64_t erasures) {
+  now_ = now;
+  pacer_.advance(now, erasures);
+  return wake_at() <= now && std::exchange(has_postponed_, false);
+}
+
+// A small segment has been earned by its own erasure.
+bool CompactionPolicy::may_rewrite(const SegmentUse& use) {
+  const bool is_due = rewrite_at() <= now_ || use.live_bytes <= ErasurePacer::bytes_per_erasure / 2;
+  has_postponed_ = has_postponed_ || !is_due;
+  return is_due;
+}
+
 std::uint32_t CompactionPolicy::choose(std::uint32_t end, const SpacePressure& pressure) {
   if (pressure.is_full && is_removal_pending(end)) {
     return 0;  // the next copy needs the space of the last one's source
   }
   std::uint64_t best_share = share_scale / pressure.divisor;
   std::uint32_t best = 0;
+  std::uint32_t to_rewrite = 0;
   std::uint32_t to_pack = 0;
   for (const auto& [segment, use] : segments_.all()) {
     if (segment >= end) {
@@ -49,8 +64,8 @@ std::uint32_t CompactionPolicy::choose(std::uint32_t end, const SpacePressure& p
     if (!can_compact(use) || use.live_bytes + use.live_bytes / 4 > pressure.writable) {
       continue;
     }
-    if (use.must_compact) {
-      return segment;
+    if (to_rewrite == 0 && use.must_compact && may_rewrite(use)) {
+      to_rewrite = segment;
     }
     const std::uint64_t share = freed_share(use, pressure);
     if (share > best_share && segment <= last_changed_) {
@@ -62,6 +77,10 @@ std::uint32_t CompactionPolicy::choose(std::uint32_t end, const SpacePressure& p
     if (to_pack == 0 && (use.loose_bytes > use.file_bytes / 8 || is_fragmented)) {
       to_pack = segment;
     }
+  }
+  if (to_rewrite != 0 && (best == 0 || pressure.divisor == SpacePressure::relaxed)) {
+    pacer_.charge(segments_.all().find(to_rewrite)->second.live_bytes);
+    return to_rewrite;
   }
   if (best != 0 || pressure.is_full) {
     return best;

@@ -75,7 +75,7 @@ TEST(Erase, goes_on_after_a_loss_of_power_at_any_moment) {
   }
 }
 
-// Deletes all messages of several segments, and returns their texts.
+// Deletes all messages, in a scattered order, and returns their texts.
 std::vector<Text> erase_many(StoreWorld& world, std::size_t count) {
   world.save_when_wanted();
   world.open();
@@ -85,8 +85,8 @@ std::vector<Text> erase_many(StoreWorld& world, std::size_t count) {
     gone.push_back(world.message(1, sequence));
   }
   world.settle();
-  for (std::size_t sequence = 1; sequence <= count; ++sequence) {
-    world.erase(1, sequence);
+  for (std::size_t each = 0; each < count; ++each) {
+    world.erase(1, 1 + each * 401 % count);
   }
   world.save(1, 0, 0);
   return gone;

@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
+#include "storage/space/erasure_pacer.h"
 #include "tests/storage/store_world.h"
 
 namespace rubus::test {
@@ -161,6 +163,42 @@ TEST(AppendOnly, an_erasure_asks_for_the_checkpoints_that_it_needs) {
   world.settle();
   EXPECT_FALSE(world.is_on_disk(text));
   expect_after_restart(world, 70);
+}
+
+// A worker deletes each job. Some arrive while compaction copies another log, and share its files.
+TEST(AppendOnly, steady_erasures_do_not_copy_other_data_without_end) {
+  constexpr std::uint64_t jobs = 300;
+  constexpr std::uint64_t other_bytes = 4'000'000;
+  StoreWorld world(1, append_only());
+  world.save_when_wanted();
+  world.open();
+  world.open();
+  std::vector<std::string> texts;
+  const std::uint64_t before = world.disk().written_bytes();
+  for (std::uint64_t job = 1; job <= jobs; ++job) {
+    if (job <= 20) {
+      world.append(2, other_bytes / 400, true, true, 20);
+    }
+    publish(world, 1);
+    texts.push_back(*world.message(1, job));
+    world.erase(1, job);
+    world.save(1, 0, 0);
+    for (int left = 10; left > 0; --left) {
+      world.finish_step(milliseconds(10));
+      world.let_disk_work(1);
+    }
+  }
+  // The first write, the free rewrite, what the jobs and their 33 s have earned, and two segments.
+  EXPECT_LT(world.disk().written_bytes() - before,
+            2 * other_bytes + jobs * ErasurePacer::bytes_per_erasure +
+                33 * ErasurePacer::bytes_per_second + 2 * append_only().segment_bytes);
+  world.settle();
+  for (const std::string& text : texts) {
+    ASSERT_FALSE(world.is_on_disk(text));
+  }
+  world.crash(true, 0);
+  world.read_all();
+  EXPECT_EQ(world.trouble(), "");
 }
 
 TEST(AppendOnly, a_store_changes_its_mode_at_any_start) {

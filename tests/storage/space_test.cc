@@ -62,6 +62,28 @@ TEST(CompactionPolicy, starts_no_copy_that_does_not_fit) {
   EXPECT_TRUE(is_compacted(10, 6, {SpacePressure::highest, 40'000, true}));
 }
 
+TEST(CompactionPolicy, frees_space_between_rewrites_and_first_under_pressure) {
+  constexpr std::uint64_t bytes = std::uint64_t{1} << 20U;
+  const StoreSettings settings;
+  SegmentTable segments;
+  segments.add_file(1, bytes);
+  segments.use(1, 1, bytes);
+  segments.at(1).must_compact = true;
+  segments.add_file(2, bytes);
+  segments.use(2, 1, 100);
+  CompactionPolicy policy(settings, segments);
+  policy.note_change(3);
+  policy.advance({}, 0);
+  EXPECT_EQ(policy.choose(3, {4}), 2U);
+  EXPECT_EQ(policy.choose(3, {}), 1U);
+  EXPECT_EQ(policy.choose(3, {}), 1U);
+  EXPECT_EQ(policy.choose(3, {}), 2U);
+  EXPECT_EQ(policy.wake_at(), Instant() + seconds(4));
+  EXPECT_FALSE(policy.advance(Instant() + seconds(3), 3));
+  EXPECT_TRUE(policy.advance(Instant() + seconds(3), 4));
+  EXPECT_EQ(policy.choose(3, {}), 1U);
+}
+
 TEST(WriteThrottle, delays_entries_in_order_and_lets_votes_pass) {
   WriteThrottle throttle;
   std::vector<StoreEvent> events = {EntriesDurable{{1}, 1}, VoteDurable{}};
