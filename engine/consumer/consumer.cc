@@ -134,6 +134,10 @@ void Consumer::forget_delivered(std::uint64_t repeated_from) {
   }
 }
 
+void Consumer::count_lost_dead_letters(std::uint64_t staying) {
+  dead_.leaving().count_lost(config_.settings.dead_letter.empty() ? 0 : staying);
+}
+
 // ---- news of the stream -------------------------------------------------------------------------
 
 void Consumer::on_removed(const Stream::Removed& removed) {
@@ -141,7 +145,9 @@ void Consumer::on_removed(const Stream::Removed& removed) {
     key_order_->on_removed_unread(filter().messages().subjects().at(removed.subject).name());
   }
   if (!dead_.empty() && !deferred_.contains(removed.sequence)) {
+    const std::size_t staying = dead_.staying();
     erase_dead_letter(removed.sequence, End::lost);
+    count_lost_dead_letters(staying - dead_.staying());
   }
   if (deferred_.release(removed.sequence)) {
     drop(removed.sequence, End::lost);
@@ -162,6 +168,7 @@ void Consumer::on_emptied(std::uint64_t next) {
   if (!pending_.empty()) {
     pending_.given_up().push_back({GivenUp::Reason::purged, {}});
   }
+  count_lost_dead_letters(dead_.staying());
   forget_delivered(std::numeric_limits<std::uint64_t>::max());
   unread_.on_emptied(next);
   ack_floor_.consumer = delivered_.consumer;
@@ -389,9 +396,15 @@ std::optional<PendingMessage> Consumer::find_pending(std::uint64_t sequence) con
   return dead_.contains(sequence) ? dead_.find(sequence) : pending_.find(sequence);
 }
 
+std::uint64_t Consumer::delivery_bytes() const {
+  return pending_.memory_bytes() + dead_.size() * DeadLetters::bytes_each +
+         (pending_.size() - dead_.pending_leaving()) * leaving_reserve_each() +
+         leaving().memory_bytes();
+}
+
 std::uint64_t Consumer::memory_bytes() const {
-  return pending_.memory_bytes() + dead_.size() * DeadLetters::bytes_each + unread_.memory_bytes() +
-         deferred_.memory_bytes() + leaving().memory_bytes() + consumer_config_bytes(config_);
+  return delivery_bytes() + unread_.memory_bytes() + deferred_.memory_bytes() +
+         consumer_config_bytes(config_);
 }
 
 bool Consumer::is_done_with(std::uint64_t sequence, SubjectNumber subject) const {

@@ -68,6 +68,12 @@ class Consumer {
   const DeadLetters& dead_letters() const { return dead_; }
   DeadLetters& dead_letters() { return dead_; }  // for checkpoints
   const LeavingMessages& leaving() const { return dead_.leaving(); }
+  // A delivery reserves what its message costs as a dead letter, because a failure cannot be
+  // refused.
+  std::uint64_t leaving_reserve_each() const {
+    return config_.settings.dead_letter.empty() ? 0 : LeavingMessages::bytes_each;
+  }
+  std::uint64_t delivery_bytes() const;
   // To be handed out for the first time.
   std::uint64_t left() const {
     return unread_.size() + unread_.replaced().count() + deferred_.undelivered();
@@ -152,6 +158,7 @@ class Consumer {
  private:
   void start_positions();
   void forget_delivered(std::uint64_t repeated_from);
+  void count_lost_dead_letters(std::uint64_t staying);
   void note_first_delivery(std::uint64_t sequence, const EventTime& time);
   void reset(const ConsumerEvent& event);
   void reselect();

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine/consumer/pending_messages.h"
 
@@ -17,6 +18,8 @@ namespace rubus {
 class LeavingMessages {
  public:
   static constexpr std::size_t detail_size_max = 200;
+  static constexpr std::uint64_t checkpoint_bytes_each = 24;  // both without the detail
+  static constexpr std::uint64_t bytes_each = 96 + 3 * checkpoint_bytes_each;
 
   struct Entry {
     std::uint64_t number = 0;    // unique, because a message can fail again after a redrive
@@ -34,21 +37,28 @@ class LeavingMessages {
   std::uint64_t lost() const { return lost_; }
 
   void begin(std::uint64_t sequence, bool is_terminated, std::string_view detail) {
-    entries_.try_emplace(
-        sequence, Entry{++begun_, is_terminated, std::string(detail.substr(0, detail_size_max))});
+    add(sequence, {++begun_, is_terminated, std::string(detail.substr(0, detail_size_max))});
   }
   // False if the message is not leaving.
   bool end(std::uint64_t sequence, End how) {
-    if (empty() || entries_.erase(sequence) == 0) {
+    if (!contains(sequence)) {
       return false;
     }
+    const auto found = entries_.find(sequence);
+    detail_bytes_ -= found->second.detail.size();
+    entries_.erase(found);
     moved_ += how == End::moved ? 1 : 0;
     lost_ += how == End::lost ? 1 : 0;
     return true;
   }
 
-  std::uint64_t checkpoint_bytes() const { return entries_.size() * (24 + detail_size_max); }
-  std::uint64_t memory_bytes() const { return entries_.size() * 96 + 3 * checkpoint_bytes(); }
+  // For dead letters that were removed before it was their turn to leave.
+  void count_lost(std::uint64_t count) { lost_ += was_used() ? count : 0; }
+
+  std::uint64_t checkpoint_bytes() const {
+    return entries_.size() * checkpoint_bytes_each + detail_bytes_;
+  }
+  std::uint64_t memory_bytes() const { return entries_.size() * bytes_each + 4 * detail_bytes_; }
 
   void write(PackWriter& writer) const {
     for (const std::uint64_t count : {begun_, moved_, lost_, std::uint64_t{entries_.size()}}) {
@@ -67,12 +77,18 @@ class LeavingMessages {
     }
     for (std::uint64_t left = reader.count(); left > 0 && !reader.failed(); --left) {
       const std::uint64_t sequence = reader.number();
-      entries_[sequence] = {reader.number(), reader.truth(), std::string(reader.text())};
+      add(sequence, {reader.number(), reader.truth(), std::string(reader.text())});
     }
   }
 
  private:
+  void add(std::uint64_t sequence, Entry entry) {
+    const std::size_t bytes = entry.detail.size();
+    detail_bytes_ += entries_.try_emplace(sequence, std::move(entry)).second ? bytes : 0;
+  }
+
   SortedMap<std::uint64_t, Entry> entries_;
+  std::uint64_t detail_bytes_ = 0;
   std::uint64_t begun_ = 0;
   std::uint64_t moved_ = 0;
   std::uint64_t lost_ = 0;
@@ -99,7 +115,10 @@ class DeadLetters {
   }
   const LeavingMessages& leaving() const { return leaving_; }
   LeavingMessages& leaving() { return leaving_; }
-  bool has_pending_leaving() const { return leaving_.all().size() > set_aside_; }
+  std::size_t pending_leaving() const { return leaving_.all().size() - set_aside_; }
+  std::size_t staying() const { return size() - set_aside_; }
+  // What a consumer with a target has yet to move.
+  std::uint64_t waiting() const { return size() + pending_leaving(); }
   // The first that is not leaving. Visits the leaving ones.
   std::optional<std::uint64_t> first_staying() const {
     for (auto at = entries_.begin(); size() > set_aside_ && at != entries_.end(); ++at) {

@@ -204,8 +204,7 @@ void add_consumer_settings(MetricsText& metrics, const StreamHost& home, const C
     metrics.add("rubus_consumer_dead_letters_lost_total", MetricKind::counter,
                 "Dead letters that were removed before that.", labels, consumer.leaving().lost());
     metrics.add("rubus_consumer_dead_letters_waiting", MetricKind::gauge,
-                "Dead letters that are not stored yet.", labels,
-                std::uint64_t{consumer.leaving().all().size()});
+                "Dead letters that are not stored yet.", labels, consumer.dead_letters().waiting());
     metrics.add("rubus_consumer_dead_letters_failing", MetricKind::gauge,
                 "1 if the last attempt to store one failed.", labels,
                 std::uint64_t{mover->error().empty() ? 0U : 1U});

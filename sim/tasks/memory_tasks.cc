@@ -202,6 +202,41 @@ void leave_messages_unacknowledged(TaskWorld& world) {
   world.end_faults();
 }
 
+// All deliveries that the budget admits fail together, and the target needs memory to take them.
+void fail_all_deliveries(TaskWorld& world) {
+  constexpr std::uint64_t messages = 10'000;
+  constexpr std::uint64_t consumers = 12;
+  world.create_stream("A");
+  world.create_stream("D", R"(,"duplicate_window":1000000000)");
+  publish_many(
+      world, [](std::uint64_t /*number*/) { return "A.x"; }, messages);
+  world.subscribe("pull");
+  std::uint64_t delivered = 0;
+  for (std::uint64_t number = 0; number < consumers; ++number) {
+    add_consumer(world, number_text(number),
+                 R"("ack_policy":"explicit","max_ack_pending":-1,"ack_wait":40000000000,)"
+                 R"("max_deliver":1,"metadata":{"rubus.dead_letter":"later.x"})");
+  }
+  for (std::uint64_t number = 0; number < consumers; ++number) {
+    world.send({"$JS.API.CONSUMER.MSG.NEXT.A." + number_text(number),
+                "pull",
+                {},
+                R"({"expires":2000000000,"batch":)" + number_text(messages) + "}"});
+    world.wait(seconds(3));
+    for (const Frame& frame : world.take_received()) {
+      delivered += frame.reply.empty() ? 0U : 1U;
+    }
+  }
+  world.wait(seconds(45));
+  require_within_budget(world);
+  require(world.publish({{"A.x", 8}}).stored == 1, "waiting dead letters stop a publisher");
+  world.api("STREAM.UPDATE.D",
+            R"({"name":"D","subjects":["later.x"],"duplicate_window":1000000000,"num_replicas":)" +
+                number_text(world.nodes().size()) + "}");
+  world.eventually(seconds(300), "the dead letters do not move",
+                   [&] { return number_in(world.api("STREAM.INFO.D"), "messages") == delivered; });
+}
+
 void create_consumers_until_refused(TaskWorld& world) {
   world.create_stream("A", one_per_subject);
   const SubjectOf key = long_subjects("A", 5000);
@@ -431,6 +466,7 @@ std::vector<Task> memory_tasks() {
       {.name = "memory/watchers", .play = finish_watchers, .nodes = {1, 3}},
       {.name = "memory/waiting_copies", .play = keep_copies_waiting, .nodes = {1, 3}},
       {.name = "memory/unacknowledged", .play = leave_messages_unacknowledged, .nodes = {1, 3}},
+      {.name = "memory/failed_deliveries", .play = fail_all_deliveries, .nodes = {1, 3}},
       {.name = "memory/many_consumers", .play = create_consumers_until_refused, .nodes = {1, 3}},
       {.name = "memory/estimates", .play = compare_estimates, .nodes = {1, 3}, .memory_mib = 256},
       {.name = "memory/configurations", .play = create_streams_until_refused, .nodes = {3}},

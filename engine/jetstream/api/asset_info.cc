@@ -118,7 +118,7 @@ void write_extension_state(JsonWriter& json, const ConsumerHost& host) {
   json.begin_object("rubus");
   json.number("redriven", std::uint64_t{consumer.deferred().copies()});
   if (!settings.dead_letter.empty()) {
-    json.number("dead_letters_waiting", std::uint64_t{consumer.leaving().all().size()});
+    json.number("dead_letters_waiting", consumer.dead_letters().waiting());
     json.number("dead_letters_moved", consumer.leaving().moved());
     json.number("dead_letters_lost", consumer.leaving().lost());
     json.text_if_set("dead_letter_error", host.mover() == nullptr ? "" : host.mover()->error());

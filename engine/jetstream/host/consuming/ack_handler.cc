@@ -22,6 +22,17 @@ std::optional<WallTime> acknowledged_time(const AckSubject& subject) {
              : std::nullopt;
 }
 
+// The delivery has reserved the memory of a dead letter, but not that of its reason.
+std::string_view admitted_detail(StreamReplica& home, std::string_view detail) {
+  detail = detail.substr(0, LeavingMessages::detail_size_max);
+  const std::uint64_t bytes = 4 * detail.size();
+  if (bytes == 0 || !home.log().admits_consumer_state(bytes)) {
+    return {};
+  }
+  home.log().charge_consumer(bytes);
+  return detail;
+}
+
 // Another worker may hold the message by now. A NAK would take it away, and free its key.
 bool is_overtaken_nak(const Consumer& consumer, const AckSubject& subject) {
   if (consumer.config().settings == ConsumerSettings() || !acknowledged_time(subject).has_value()) {
@@ -181,8 +192,7 @@ bool AckHandler::on_ack(const AckSubject& subject, const Ack& ack) {
       if (pending.contains(sequence) &&
           (has_destination ||
            (consumer_.deferred().find_copy(sequence) != nullptr && can_keep()))) {
-        record({ConsumerEvent::Kind::leaving, sequence, 1,
-                ack.detail.substr(0, LeavingMessages::detail_size_max)});
+        record({ConsumerEvent::Kind::leaving, sequence, 1, admitted_detail(home_, ack.detail)});
       } else if (has_destination && message.has_value() && can_keep()) {
         record({ConsumerEvent::Kind::set_aside, sequence, 1});
       } else {
@@ -265,7 +275,7 @@ bool AckHandler::may_set_aside() const {
 
 // Without a destination they wait for one, but hold up no other message.
 void AckHandler::set_leaving_messages_aside() {
-  if (!consumer_.dead_letters().has_pending_leaving() || !may_set_aside()) {
+  if (consumer_.dead_letters().pending_leaving() == 0 || !may_set_aside()) {
     return;
   }
   for (const auto& [sequence, entry] : consumer_.leaving().all()) {

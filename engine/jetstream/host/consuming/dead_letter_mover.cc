@@ -167,7 +167,13 @@ void DeadLetterMover::send(std::uint64_t sequence, Letter& letter, const Message
     return fail(letter, "no stream stores the subject " + in_quotes(destination));
   }
   letter.target = targets.front()->name;
-  if (letter.target == own || dead_letter_hops(message.headers()) >= hops_max) {
+  const bool has_no_hops = dead_letter_hops(message.headers()) >= hops_max;
+  // No retry can move it, and a publisher may have set the header: it must hold up no others.
+  if (has_no_hops && consumer_.pending().contains(sequence) && home_.serves() &&
+      feature_level(context_) >= feature::safe_dead_letters) {
+    home_.writer().record_event(consumer_, {ConsumerEvent::Kind::set_aside, sequence});
+  }
+  if (letter.target == own || has_no_hops) {
     return fail(letter, "sequence " + number_text(sequence) + " is in a cycle of dead letters");
   }
   if (targets.front()->no_ack) {

@@ -122,8 +122,7 @@ bool MessageFeed::has_memory_for_delivery() const {
       consumer_.dead_letters().size() < few_dead_letters) {
     return true;
   }
-  const std::uint64_t own = consumer_.pending().memory_bytes() +
-                            consumer_.dead_letters().size() * DeadLetters::bytes_each;
+  const std::uint64_t own = consumer_.delivery_bytes();
   const std::uint64_t held =
       held_as_member(own, home_.state().consumers().by_name().size(), home_.log().held().consumers);
   return home_.log().admits({Demand::consumer, held});
@@ -382,7 +381,8 @@ void MessageFeed::deliver(const Ready& ready, const MatchResult& subscribers,
   if (consumer_.pending().size() > charged_pending_) {
     const std::size_t batch = 1 + std::min<std::size_t>(charged_pending_ / 16, 32);
     charged_pending_ += batch;
-    home_.log().charge_consumer(batch * PendingMessages::bytes_each);
+    home_.log().charge_consumer(batch *
+                                (PendingMessages::bytes_each + consumer_.leaving_reserve_each()));
   }
 }
 
