@@ -8,6 +8,7 @@
 
 #include "io/backup/archive_check.h"
 #include "io/backup/backup_error.h"
+#include "io/backup/feeder_check.h"
 #include "io/backup/origin_holds.h"
 #include "io/backup/replacement_check.h"
 #include "io/backup/stream_survey.h"
@@ -61,6 +62,7 @@ class RestoreRun {
   void run() {
     find_unused_streams();
     refuse_conflicts();
+    check_feeders();
     read_links();
     warn_of_limits();
     hold_replaced_streams();
@@ -83,6 +85,11 @@ class RestoreRun {
       }
       if (is_left_alone(stream.name)) {
         return visible_text(stream.name) + ": exists, not restored\n";
+      }
+      if (const auto feeder = failing_feeders_.find(stream.name);
+          feeder != failing_feeders_.end()) {
+        throw BackupError("it is unchanged, because it may hold the only copies of messages from " +
+                          feeder->second + ", which is not restored; use --stream to force it");
       }
       if (!is_reachable_) {
         throw BackupError("no server is reachable");
@@ -203,9 +210,19 @@ class RestoreRun {
     }
   }
 
+  void check_feeders() {
+    std::vector<SavedStream> replaced = streams_;
+    std::erase_if(replaced, [this](const SavedStream& each) {
+      return !choice_.overwrites || !exists(each.name) || listed(each.name).is_offline;
+    });
+    if (replaced.size() > 1) {
+      failing_feeders_ = find_failing_feeders(client_, directory_, replaced, choice_.settings);
+    }
+  }
+
   void read_links() {
     for (const SavedStream& stream : streams_) {
-      if (is_left_alone(stream.name)) {
+      if (is_left_alone(stream.name) || failing_feeders_.contains(stream.name)) {
         continue;
       }
       try {
@@ -238,8 +255,7 @@ class RestoreRun {
   void hold_replaced_streams() {
     std::vector<std::string> names;
     for (const SavedStream& stream : streams_) {
-      if ((choice_.overwrites || unused_.contains(stream.name)) && exists(stream.name) &&
-          &stream != &streams_.front()) {
+      if ((choice_.overwrites || unused_.contains(stream.name)) && exists(stream.name)) {
         names.push_back(stream.name);
       }
     }
@@ -247,6 +263,11 @@ class RestoreRun {
       remark("restore",
              "a dead letter can be lost if it moves to a stream that is yet to be replaced; allow "
              "the user to subscribe to $JS.SNAPSHOT.HOLD.*");
+    }
+    if (!names.empty() && client_.is_rubus() && !client_.hold_redrives()) {
+      remark("restore",
+             "a message that is redriven during the restore can be lost; allow the user to "
+             "subscribe to _INBOX.>");
     }
   }
 
@@ -384,6 +405,7 @@ class RestoreRun {
   std::map<std::string, ReplacedStream> replaced_;
   std::set<std::string> unused_;  // they exist, but never held a message
   std::set<std::string> unanswered_;
+  std::map<std::string, std::string> failing_feeders_;  // by the stream that has to stay
   OriginHolds origin_holds_{client_};
   bool is_reachable_ = true;
 };

@@ -164,6 +164,37 @@ class Consistency(GenerationsCase):
                           for name in ("JOBS", "X", "Y")],
                          [{"dead_letter": f"{name}.dead"} for name in ("RETRY", "Y", "back")])
 
+    def test_a_target_stays_if_its_feeder_cannot_be_restored(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        for name in ("A", "OTHER"):
+            self.add_stream(client, name)
+        self.add_queue(client, "B", "A")
+        self.add_queue(client, "C", "B", 1)
+        self.run_tool("backup", node)
+        for name in "CB":
+            self.terminate_one(client, name)
+        self.damage("C")
+        output = self.run_tool("restore", node, "--overwrite", status=1)
+        self.assertEqual(re.findall(r"(\w+): replaced", output), ["OTHER"])
+        self.assertIn("only copies of messages from B", output)
+        self.assertEqual(self.payloads(client, *"ABC"), {"C0"})
+
+    def test_the_first_stream_is_held_and_redrives_wait_during_a_restore(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        self.add_stream(client, "FAILED")
+        self.add_queue(client, "JOBS", "FAILED", 1)
+        self.run_tool("backup", node)
+
+        def look():
+            answer = self.request(client, "$JS.API.CONSUMER.REDRIVE.JOBS.worker.1.1.0.JOBS.a", "")
+            seen.append(("rubus_held" in self.must(client, "STREAM.INFO.FAILED"),
+                         "backup" in json.loads(answer.payload)["error"]["description"]))
+        seen = []
+        self.run_between("restore", node, "SNAPSHOT", look, "--overwrite")
+        self.assertEqual(seen, [(True, True), (False, True)])
+
     def test_a_redrive_that_meets_a_backup_loses_nothing(self):
         node, = self.servers(rubus())
         client = node.connect()
