@@ -4,14 +4,21 @@
 # are the two shells that drive them, tests/ fuzz/ bench/ look on. Who may include whom is checked
 # by tests/tidy, not here: on Debian every header sits in /usr/include, so link rules alone prove
 # nothing about purity.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS io/version.h own_version REGEX "own_version\\[\\]")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" own_version "${own_version}")
 project(rubus VERSION ${own_version} LANGUAGES C CXX
         DESCRIPTION "A NATS-compatible message broker on a deterministic engine")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS io/version.h)
 
-set(CMAKE_CXX_STANDARD 20)
+# The cross compiler is one release behind (ADR 186).
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16
+   AND NOT CMAKE_CROSSCOMPILING)
+  message(FATAL_ERROR "Rubus needs GCC 16, which ./dev installs; then configure with --fresh")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and scanning would defeat ccache
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -90,6 +97,7 @@ target_include_directories(rubus_flags INTERFACE ${CMAKE_SOURCE_DIR})
 target_compile_options(rubus_flags INTERFACE
   -Wall -Wextra -Wconversion -Wshadow -Wswitch-enum -Werror
   $<$<COMPILE_LANGUAGE:CXX>:-Wold-style-cast>
+  -Wno-cpp  # Debian 12's Abseil includes <ciso646>, which has a #warning
   -fsigned-char -ffp-contract=off -fno-strict-aliasing)
 target_compile_definitions(rubus_flags INTERFACE _GLIBCXX_ASSERTIONS)
 # These depend on the optimiser and differ between releases of g++; newer ones accuse the standard

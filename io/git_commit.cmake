@@ -3,7 +3,7 @@
 #
 # Without a repository in SOURCE, the commit is the one that `git archive` substituted below, or
 # empty. A repository that merely contains SOURCE belongs to another project and is ignored.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 if(NOT DEFINED FUNCTION)
   set(HEADER io/version.h)
   set(FUNCTION rubus::io::git_commit)

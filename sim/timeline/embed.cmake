@@ -1,5 +1,5 @@
 # Writes the definition of embedded_files(). Usage: cmake -DOUTPUT=FILE "-DFILES=A;B" -P embed.cmake
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(rows "")
 foreach(path IN LISTS FILES)
   get_filename_component(name ${path} NAME)

@@ -12,8 +12,5 @@ flock 8
 
 say() { printf 'backup setup: %s\n' "$*" >&2; }
 
-[ ! -x "$tools/rclone/bin/rclone" ] || exit 0
 source tests/tools/install.sh
-setup_micromamba
-say "micromamba create: rclone"
-micromamba create -y -q -p "$tools/rclone" -c conda-forge --override-channels rclone >&2
+need_conda_packages rclone rclone

@@ -32,7 +32,7 @@ def install_programs(folder):
     """Adds the programs of the Python and Telegraf images to the pods' tools."""
     os.makedirs(folder, exist_ok=True)
     install(chart.tool("telegraf"), os.path.join(folder, "telegraf"))
-    os.symlink("/usr/bin/python3", os.path.join(folder, "python"))
+    os.symlink(os.path.realpath(sys.executable), os.path.join(folder, "python"))
     for path in glob.glob(os.path.join(chart.TOOLS, "mqtt/venv/lib/*/site-packages/nats*")):
         shutil.copytree(path, os.path.join(folder, "packages", os.path.basename(path)))
     with open(os.path.join(folder, "pip"), "w", encoding="ascii") as file:

@@ -184,6 +184,8 @@ class Pod:
                  "--ro-bind", self.place.tools_of(self.container["image"]), "/tools",
                  "--ro-bind", self.place.hosts, "/etc/hosts",
                  "--ro-bind", "/etc/host.conf", "/etc/host.conf"]
+        if "python" in self.container["image"]:
+            words += ["--ro-bind", *[os.path.realpath(sys.base_prefix)] * 2]
         if "nats-box" in self.container["image"]:
             words += [*BOX_FILES, "--perms", "0700" if user == "0" else "0000", "--dir", "/root",
                       "--chdir", self.container.get("workingDir", "/root")]

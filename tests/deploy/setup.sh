@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Brings in what the tests of deploy/ need: Helm, actionlint, promtool, the nats tool, bubblewrap, a
-# YAML reader for Python, and the types of Flux. It changes nothing when everything is there. All is
+# Brings in what the tests of deploy/ need: Helm, actionlint, promtool, the nats tool, bubblewrap
+# and the types of Flux. It changes nothing when everything is there. All is
 # put under ${RUBUS_TOOLS:-$HOME/.cache/rubus}; only Debian packages go into the system.
 set -euo pipefail
 
@@ -72,7 +72,6 @@ need_packages() {
   apt install -y --no-install-recommends "$@"
 }
 
-python3 -c 'import yaml' 2>/dev/null || need_packages python3-yaml
 install_go_tool helm helm.sh/helm/v4/cmd/helm v4.3.2
 install_go_tool actionlint github.com/rhysd/actionlint/cmd/actionlint v1.7.12
 take_program() {  # out of the Debian package of its name, without the service that comes along

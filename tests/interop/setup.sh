@@ -72,13 +72,11 @@ setup_go() {
 }
 
 setup_python() {
-  local inputs=("$here/python/requirements.txt")
+  local inputs=("$here/python/requirements.txt" "$here/../../.python-version")
   is_current "$cache/python.stamp" "${inputs[@]}" && [ -x "$cache/venv/bin/python" ] && return 0
-  local python=/usr/bin/python3
-  [ -x "$python" ] && "$python" -c 'import ensurepip' 2>/dev/null || need_packages python3-venv
   say "installing the Python client"
   rm -rf "$cache/venv"
-  "$python" -m venv "$cache/venv" >&2
+  python3 -m venv "$cache/venv" >&2
   "$cache/venv/bin/python" -m pip install --quiet --disable-pip-version-check \
     -r "$here/python/requirements.txt" >&2
   stamp "$cache/python.stamp" "${inputs[@]}"
@@ -87,9 +85,7 @@ setup_python() {
 setup_javascript() {
   local inputs=("$here/javascript/package.json" "$here/javascript/package-lock.json")
   is_current "$cache/javascript.stamp" "${inputs[@]}" && [ -d "$cache/javascript/node_modules" ] &&
-    command -v node >/dev/null && return 0
-  command -v node >/dev/null || need_packages nodejs
-  command -v npm >/dev/null || need_packages npm
+    return 0
   say "installing the JavaScript client"
   mkdir -p "$cache/javascript"
   cp "${inputs[@]}" "$cache/javascript/"
@@ -100,9 +96,9 @@ setup_javascript() {
 setup_c() {
   local inputs=("$here"/c/*.[ch])
   is_current "$cache/c.stamp" "${inputs[@]}" && [ -x "$cache/interop_c" ] && return 0
-  need_packages gcc libc6-dev libnats-dev
+  need_packages libc6-dev libnats-dev
   say "building the C client"
-  gcc -std=c11 -O1 -Wall -Wextra -Werror -o "$cache/interop_c" "$here"/c/*.c -lnats >&2
+  gcc -std=c23 -O1 -Wall -Wextra -Werror -o "$cache/interop_c" "$here"/c/*.c -lnats >&2
   stamp "$cache/c.stamp" "${inputs[@]}"
 }
 

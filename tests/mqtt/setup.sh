@@ -14,7 +14,9 @@ say() { printf 'mqtt setup: %s\n' "$*" >&2; }
 source tests/tools/install.sh
 
 need_packages mosquitto-clients openssl
-need_python_tools mqtt/venv paho-mqtt==2.2.0 nats-py==2.12.0
+setup_python
+setup_node
+need_python_tools mqtt/venv paho-mqtt==2.2.0 nats-py==2.17.0
 
 # Installing the broker's package would start a service, so only its libraries are installed.
 if [ ! -x "$home/mosquitto" ] || [[ $(ldd "$home/mosquitto") == *"not found"* ]]; then
@@ -28,9 +30,7 @@ if [ ! -x "$home/mosquitto" ] || [[ $(ldd "$home/mosquitto") == *"not found"* ]]
   install "$scratch/files/usr/sbin/mosquitto" "$home/mosquitto"
 fi
 
-command -v node >/dev/null || need_packages nodejs
 if ! cmp -s tests/mqtt/clients/package-lock.json "$home/installed-lock.json"; then
-  command -v npm >/dev/null || need_packages npm
   cp tests/mqtt/clients/package{,-lock}.json "$home"
   (cd "$home" && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error) >&2
   cp "$home/package-lock.json" "$home/installed-lock.json"

@@ -49,14 +49,16 @@ class ClangTidy:
         self.commands = {os.path.relpath(each["file"], tree.root): each["command"]
                          for each in entries}
         self.version = subprocess.check_output([PROGRAM, "--version"], text=True)
+        libgcc = subprocess.check_output(["c++", "-print-libgcc-file-name"], text=True)
+        self.gcc = Path(libgcc.strip()).parent.resolve()
         cache.mkdir(parents=True, exist_ok=True)
 
     def flags(self, path: str) -> list[str]:
         """Preprocessor flags of the file, or of its nearest neighbour in the build."""
         nearest = max(self.commands, key=lambda other: len(os.path.commonprefix([path, other])))
         words = shlex.split(self.commands[nearest].replace("-isystem ", "-isystem"))
-        language = ["-xc", "-std=c11"] if path.endswith(".c") else ["-xc++", "-std=c++20"]
-        return [*language, "-w", "-fsigned-char", *ANALYZER,
+        language = ["-xc", "-std=c23"] if path.endswith(".c") else ["-xc++", "-std=c++23"]
+        return [*language, f"--gcc-install-dir={self.gcc}", "-w", "-fsigned-char", *ANALYZER,
                 *(word for word in words if word.startswith(("-D", "-I", "-isystem")))]
 
     def inputs(self, unit: list[str]) -> set[str]:

@@ -237,7 +237,7 @@ class Scratch:
         for source in sources:
             objects.append(os.path.join(self.root, "build", os.path.basename(source) + ".o"))
             # Relative paths, so that ccache recognizes the source in the next scratch folder.
-            subprocess.run([*CCACHE, prefix + "g++", "-std=c++20", "-O1", "-D_GLIBCXX_ASSERTIONS",
+            subprocess.run([*CCACHE, prefix + "g++", "-std=c++23", "-O1", "-D_GLIBCXX_ASSERTIONS",
                             "-w", "-I.", "-c", os.path.relpath(source, self.root), "-o",
                             os.path.relpath(objects[-1], self.root)], cwd=self.root, check=True)
         library = os.path.join(self.root, "build", "librubus_engine.a")

@@ -41,6 +41,7 @@ _BANNED = [
 _TOP_LEVEL = {
     "CMakeLists.txt", "engine", "io", "sim", "storage", "tests", "fuzz", "bench", "deploy",
     "README.md", "CHANGELOG.md", "CMakePresets.json", ".clang-format", ".clang-tidy", ".gitignore",
+    ".python-version",
     ".ci", ".github", "dev", "docs"}
 
 

@@ -38,14 +38,12 @@ command_metered() {
 
 # Reports go to files, because a test may kill a server without looking at its output.
 sanitized_ctest() {  # preset, ctest arguments
-  local reports=$root/build/sanitizer-reports/$1 failed=0 fixed=(setarch -R)
+  local reports=$root/build/sanitizer-reports/$1 failed=0
   rm -rf "$reports"
   mkdir -p "$reports"
-  # The runtimes of g++ 12 crash under the address randomization of recent kernels.
-  "${fixed[@]}" true 2>/dev/null || fixed=()
   ASAN_OPTIONS=log_path=$reports/asan TSAN_OPTIONS=log_path=$reports/tsan \
     UBSAN_OPTIONS=log_path=$reports/ubsan:print_stacktrace=1 \
-    "${fixed[@]}" ctest --test-dir "build/$1" -j 2 --output-on-failure --no-tests=error \
+    ctest --test-dir "build/$1" -j 2 --output-on-failure --no-tests=error \
     "${@:2}" || failed=1
   if [ -n "$(ls "$reports")" ]; then
     head -n 60 "$reports"/* >&2
@@ -95,7 +93,8 @@ build_release() {  # commit, path of the binary to make
   rm -rf "$tree"
   mkdir -p "$tree"
   git archive "$1" | tar -x -C "$tree"
-  "$tree/dev" build release rubus
+  # Their sources were written for Debian's compiler, and warnings are errors.
+  CC=/usr/bin/gcc CXX=/usr/bin/g++ "$tree/dev" build release rubus
   install -D "$tree/build/release/rubus" "$2"
   rm -rf "$tree"
 }
@@ -187,6 +186,7 @@ command_artifacts() {
   command_image $version
   need_packages debootstrap
   setup_control
+  setup_yaml
   tests/deploy/setup.sh
   for release in 12 13; do
     as_root tests/deploy/package_life.sh $release \
@@ -201,7 +201,7 @@ run_in_pods() {  # script of tests/soak, arguments
   setup_soak
   [[ ! " $* " =~ \ --seaweedfs[\ =]4.53\  ]] || setup_recent_seaweedfs
   [[ " ${*:2} " =~ \ (--server|--help|-h)[\ =] ]] || build release rubus
-  with_tools_as_root /usr/bin/python3 "tests/soak/$1" "${@:2}"
+  with_tools_as_root python3 "tests/soak/$1" "${@:2}"
 }
 
 command_soak() { run_in_pods soak.py "$@"; }

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Sourced by ./dev: installs the packages and tools that its commands need, if they are missing.
 : "${tools:?}" "${log:?}"
+source tests/tools/toolchain.sh
 
 # ---- packages -----------------------------------------------------------------------------------
 
@@ -47,7 +48,7 @@ build_packages() {
   # Debian 12's default Boost is 1.74, which has no Boost.JSON that we can use.
   [ "$(debian_version)" = 12 ] && boost="libboost1.81-dev libboost-json1.81-dev"
   # zlib: the static libcrypto of Debian 13 needs it.
-  echo g++ cmake ninja-build ccache pkg-config git python3 "$boost" libabsl-dev libxxhash-dev \
+  echo libc6-dev binutils ninja-build ccache pkg-config git "$boost" libabsl-dev libxxhash-dev \
     libzstd-dev zlib1g-dev libssl-dev libcrypt-dev librapidcheck-dev libgtest-dev libgmock-dev \
     libbenchmark-dev libsodium-dev libyaml-dev esbuild ca-certificates
 }
@@ -56,11 +57,16 @@ setup_build() {
   local packages
   read -ra packages < <(build_packages)
   need_packages "${packages[@]}"
+  setup_python
+  setup_gcc
+  setup_cmake
 }
 
 setup_test_packages() {
-  need_packages binutils openssl ca-certificates curl clang libclang-rt-dev llvm mold bindfs \
-    e2fsprogs mount python3-yaml
+  need_packages openssl curl mold bindfs e2fsprogs mount
+  setup_yaml
+  setup_clang
+  setup_node
   setup_clang_format
 }
 
@@ -72,13 +78,7 @@ setup_clang_format() {
     need_packages clang-format-14
     return
   fi
-  need_packages python3-venv
-  say "pip install clang-format"
-  { python3 -m venv "$tools/clang-format" &&
-    "$tools/clang-format/bin/pip" install clang-format==14.0.6; } >"$log" 2>&1 || {
-    tail -n 5 "$log" >&2
-    return 1
-  }
+  need_python_tools clang-format clang-format==14.0.6 || return 1
   mkdir -p "$tools/bin"
   ln -sf ../clang-format/bin/clang-format "$tools/bin/clang-format-14"
 }
@@ -106,7 +106,7 @@ find_go() {  # prints the path of a recent enough go
 # brings any module, checked against the checksum database; a Go toolchain is one. What a newer
 # go command would do after that (restore the go.mod names, make binaries executable) is done here.
 bootstrap_go() {
-  local old=$1 machine version=v0.0.1-go1.26.0 source file
+  local old=$1 machine version=v0.0.1-go1.27.5 source file
   case $(uname -m) in
     x86_64) machine=linux-amd64 ;;
     aarch64) machine=linux-arm64 ;;
@@ -181,26 +181,41 @@ setup_control() {
 # ---- tools from PyPI and conda-forge ------------------------------------------------------------
 
 need_python_tools() {  # environment name, pinned requirements; installs into $tools/NAME
-  local place=$tools/$1
+  local place=$tools/$1 wanted
   shift
-  [ "$(cat "$place/installed" 2>/dev/null)" != "$*" ] || return 0
-  need_packages python3-venv ca-certificates || return 1
+  wanted="$("${venv_python:-python3}" --version) $*"
+  [ "$(cat "$place/installed" 2>/dev/null)" != "$wanted" ] || return 0
   say "pip install $*"
-  { /usr/bin/python3 -m venv "$place" && "$place/bin/pip" install "$@"; } >"$log" 2>&1 || {
+  { "${venv_python:-python3}" -m venv --clear "$place" &&
+    "$place/bin/pip" install "$@"; } >"$log" 2>&1 || {
     tail -n 5 "$log" >&2
     return 1
   }
+  echo "$wanted" >"$place/installed"
+}
+
+setup_yaml() {
+  python3 -c 'import yaml' 2>/dev/null && return 0
+  say "pip install PyYAML"
+  python3 -m pip install -q --disable-pip-version-check PyYAML==6.0.5 >&2
+}
+
+need_conda_packages() {  # environment name, arguments of micromamba; installs into $tools/NAME
+  local place=$tools/$1
+  shift
+  [ "$(cat "$place/installed" 2>/dev/null)" != "$*" ] || return 0
+  setup_micromamba || return 1
+  say "micromamba create: $*"
+  micromamba create -y -q -p "$place" -c conda-forge --override-channels "$@" >&2 || return 1
   echo "$*" >"$place/installed"
 }
 
-# Debian 12 and 13 both carry clang-tidy 22. Unlike their default versions it skips system headers,
-# where most of the time would go.
 setup_linters() {
   need_packages clang-tidy-22 shellcheck
-  need_python_tools linters ruff==0.17.8 mypy==2.5.0
+  setup_node
+  need_python_tools linters ruff==0.17.9 mypy==2.5.0
   local place=$tools/console-linters
   cmp -s io/console/package-lock.json "$place/installed" && return 0
-  command -v npm >/dev/null || need_packages npm
   say "npm ci: TypeScript and oxlint"
   mkdir -p "$place"
   cp io/console/package.json io/console/package-lock.json "$place"
@@ -211,7 +226,8 @@ setup_linters() {
 # Debian has no conda client. py-rattler, the conda project's library on PyPI, fetches one.
 setup_micromamba() {
   command -v micromamba >/dev/null && return 0
-  need_python_tools rattler py-rattler==0.30.0 || return 1
+  need_packages python3-venv ca-certificates || return 1
+  venv_python=/usr/bin/python3 need_python_tools rattler py-rattler==0.30.2 || return 1
   say "installing micromamba from conda-forge"
   "$tools/rattler/bin/python" tests/tools/conda_install.py "$tools/micromamba" micromamba ||
     return 1
@@ -219,14 +235,9 @@ setup_micromamba() {
   ln -sf ../micromamba/bin/micromamba "$tools/bin/micromamba"
 }
 
-setup_valkey() {
-  [ ! -x "$tools/valkey/bin/valkey-benchmark" ] || return 0
-  setup_micromamba || return 1
-  say "micromamba create: Valkey"
-  micromamba create -y -q -p "$tools/valkey" -c conda-forge --override-channels valkey-server >&2
-}
+setup_valkey() { need_conda_packages valkey valkey-server; }
 
-# It needs a newer Python than Debian has.
+# It supports one version of Python, and pins its own libraries.
 setup_home_assistant() {
   local place=$tools/home-assistant
   local wanted=(homeassistant==2026.12.2 paho-mqtt==2.1.0 aiohasupervisor==0.11.0)
@@ -239,13 +250,9 @@ setup_home_assistant() {
 }
 
 setup_soak() {
-  need_packages python3-yaml iproute2 e2fsprogs mount || return 1
+  need_packages iproute2 e2fsprogs mount && setup_yaml || return 1
   command -v fusermount >/dev/null || need_packages fuse3 || return 1
-  [ ! -x "$tools/seaweedfs/bin/weed" ] || return 0
-  setup_micromamba || return 1
-  say "micromamba create: SeaweedFS"
-  micromamba create -y -q -p "$tools/seaweedfs" -c conda-forge --override-channels \
-    seaweedfs=4.09 >&2
+  need_conda_packages seaweedfs seaweedfs=4.09
 }
 
 # Its tags are no Go versions, and `go install` refuses a module that replaces a dependency.

@@ -15,9 +15,10 @@ configure_shipped() {  # architecture, generate or use
 # Changes with everything that a profile depends on.
 training_digest() {
   {
-    dpkg-query -W 'g++*' 'libabsl-dev*' 'libxxhash-dev*'
-    find CMakeLists.txt CMakePresets.json engine storage sim tests/unity -type f ! -name '*.md' \
-      ! -name '*.pyc' -print0 | sort -z | xargs -0 sha256sum
+    c++ --version
+    dpkg-query -W 'libabsl-dev*' 'libxxhash-dev*'
+    find CMakeLists.txt CMakePresets.json engine storage sim tests/unity tests/tools/toolchain.sh \
+      -type f ! -name '*.md' ! -name '*.pyc' -print0 | sort -z | xargs -0 sha256sum
   } | sha256sum
 }
 

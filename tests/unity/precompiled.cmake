@@ -55,12 +55,12 @@ function(rubus_precompile_for_clang targets)
   get_target_property(definitions rubus_flags INTERFACE_COMPILE_DEFINITIONS)
   list(TRANSFORM definitions PREPEND -D)
   get_target_property(options rubus_flags INTERFACE_COMPILE_OPTIONS)
-  list(FILTER options INCLUDE REGEX "^-[fO]")
+  list(FILTER options INCLUDE REGEX "^-([fO]|Wno-cpp)")
   # An upgraded system header keeps its package's old time, and Clang then rejects the result.
   file(GLOB installed_packages /var/lib/dpkg/status)
   add_custom_command(OUTPUT ${header} DEPFILE ${header}.d WORKING_DIRECTORY /
     DEPENDS ${installed_packages}
-    COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 ${flags} ${options} ${definitions} ${includes}
+    COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 ${flags} ${options} ${definitions} ${includes}
             -fpch-instantiate-templates -MD -MT ${header} -MF ${header}.d
             -x c++-header /dev/null -o - > ${header}
     COMMENT "Precompiling the standard headers" VERBATIM)

@@ -95,8 +95,8 @@ spec:
             volumes: [{name: packages, emptyDir: {}}]
             initContainers:
             - name: packages
-              image: python:3.13-alpine
-              command: [pip, install, --no-cache-dir, --target, /packages, nats-py==2.12.0]
+              image: python:3.15-alpine
+              command: [pip, install, --no-cache-dir, --target, /packages, nats-py==2.17.0]
               env: [{name: TMPDIR, value: /packages}]
               volumeMounts: &packages [{name: packages, mountPath: /packages}]
               securityContext: &restricted
@@ -105,7 +105,7 @@ spec:
                 capabilities: {drop: [ALL]}
             containers:
             - name: worker
-              image: python:3.13-alpine
+              image: python:3.15-alpine
               env:
               - {name: PYTHONPATH, value: /packages}
               - {name: PASSWORD, valueFrom: {secretKeyRef: {name: logins, key: worker}}}

@@ -19,7 +19,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: publish
-        image: python:3.13-alpine
+        image: python:3.15-alpine
         command: [python, /app/sensors.py, publish]
         env:
         - {name: PYTHONPATH, value: /packages}
@@ -37,9 +37,9 @@ spec:
         - {name: packages, mountPath: /packages}
       initContainers:
       - name: packages
-        image: python:3.13-alpine
+        image: python:3.15-alpine
         command: [pip, install, --no-cache-dir, --target, /packages,
-                  nats-py==2.12.0, paho-mqtt==2.2.0]
+                  nats-py==2.17.0, paho-mqtt==2.2.0]
         env: [{name: TMPDIR, value: /packages}]
         securityContext: *nothing
         volumeMounts: *files
