@@ -75,11 +75,12 @@ void start_filtered_consumers(AgedCluster& cluster, const std::string& prefix) {
 }
 
 // Returns the messages and the status that ends them.
-const std::vector<Frame>& get_batch(AgedCluster& cluster, const std::string& stream,
-                                    const std::string& request) {
-  const std::string inbox = cluster.ask("$JS.API.DIRECT.GET." + stream, request);
+const std::vector<Frame>& get_batch(AgedCluster& cluster, std::string_view stream,
+                                    std::string_view request) {
+  const std::string inbox =
+      cluster.ask("$JS.API.DIRECT.GET." + std::string(stream), std::string(request));
   const std::vector<Frame>& frames = cluster.messages(inbox);
-  cluster.wait_until("a batch does not end: " + request,
+  cluster.wait_until("a batch does not end: " + std::string(request),
                      [&] { return !frames.empty() && status_of(frames.back()) != 0; });
   return frames;
 }

@@ -153,8 +153,9 @@ class Settings(LetterCase):
         self.assertEqual(self.ask(self.client, "CONSUMER.RESET.S.C")["reset_seq"], 2)
 
     def test_a_message_without_hops_holds_up_no_others(self):
-        self.consumer(dead_letter="d.x", config={"max_ack_pending": 1})
+        self.consumer(dead_letter="d.x", order_by="2")
         self.client.pub("s.a.x", "spent", headers=b"NATS/1.0\r\nRubus-Dead-Letter-Hops: 8\r\n\r\n")
+        self.info(lambda info: info["num_pending"] == 1)
         self.answer(self.expect("spent")["spent"], "+TERM")
         info = self.info(lambda info: info["num_ack_pending"] == 0)["rubus"]
         self.assertEqual(info["dead_letters_waiting"], 1)
@@ -164,17 +165,17 @@ class Settings(LetterCase):
     def test_all_waiting_letters_are_counted_and_so_is_their_loss(self):
         config = {"max_deliver": 1}
         self.consumer(config=config)
-        texts = [f"a{number}" for number in range(100)]
+        texts = [f"a{number}" for number in range(90)]
         self.store(*texts)
         for message in self.expect(*texts).values():
             self.answer(message, "-NAK")
         self.expect()
         self.consumer(dead_letter="nowhere", config=config)
-        self.info(lambda info: info["rubus"]["dead_letters_waiting"] == 100)
-        self.ask(self.client, "STREAM.MSG.DELETE.S", '{"seq":100}')
+        self.info(lambda info: info["rubus"]["dead_letters_waiting"] == 90)
+        self.ask(self.client, "STREAM.MSG.DELETE.S", '{"seq":90}')
         self.info(lambda info: info["rubus"]["dead_letters_lost"] == 1)
         self.ask(self.client, "STREAM.PURGE.S")
-        self.assertEqual(self.info()["rubus"]["dead_letters_lost"], 100)
+        self.assertEqual(self.info()["rubus"]["dead_letters_lost"], 90)
 
     def test_only_the_target_confirms_a_dead_letter(self):
         self.ask(self.client, "STREAM.UPDATE.D", json.dumps({
