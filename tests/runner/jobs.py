@@ -17,7 +17,7 @@ from pathlib import Path
 KNOWN_PROPERTIES = {
     "DEPENDS", "ENVIRONMENT", "FIXTURES_REQUIRED", "FIXTURES_SETUP", "LABELS", "PROCESSORS",
     "RESOURCE_LOCK", "RUN_SERIAL", "SKIP_REGULAR_EXPRESSION", "SKIP_RETURN_CODE", "TIMEOUT",
-    "WORKING_DIRECTORY",
+    "WORKING_DIRECTORY", "DEF_SOURCE_LINE",
 }
 DEFAULT_TIMEOUT_S = 900.0
 # Tests with these labels only compute, so they can run in the time that the others leave.
