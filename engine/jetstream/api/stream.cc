@@ -120,7 +120,8 @@ class Purge {
     const MessageTable& messages = home.stream().messages();
     if (!messages_before_.has_value()) {
       if (call.refuses(check_may_purge(home.stream().config())) ||
-          call.refuses(home.objects().check_purge(command_.filter, call.context.step.wall)) ||
+          call.refuses(
+              home.objects().check_purge(command_.filter, call.reply, call.context.step.wall)) ||
           begin_trim(call, home)) {
         return true;
       }
@@ -309,6 +310,7 @@ class MessageGet : public std::enable_shared_from_this<MessageGet> {
   void read_when_ready(ApiCall& call, StreamHost& home, std::uint64_t sequence) {
     const std::uint32_t size = home.stream().messages().size_bound(sequence);
     pin_.hold(sequence);
+    home.objects().on_get(sequence, call.reply);
     if (GetPacer::is_needed(size) && !pacer_.try_begin(home, call.reply, size)) {
       const std::shared_ptr<ApiCall> later = call.keep();
       const auto refuse = [later] { later->refuse(api_errors::cluster_not_available); };

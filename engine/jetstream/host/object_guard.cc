@@ -49,6 +49,15 @@ std::optional<NamedChunks> read_metadata(const Stream& stream, const MessageView
   return NamedChunks{bucket + ".C." + nuid, chunks, is_deleted};
 }
 
+bool has_hash(const SlimDeque<std::uint64_t>& hashes, std::uint64_t hash) {
+  return std::find(hashes.begin(), hashes.end(), hash) != hashes.end();
+}
+
+// The replies to one client differ only in their last token.
+std::uint64_t key_for_client(std::uint64_t chunks, std::string_view reply) {
+  return chunks ^ hash_of(reply.substr(0, reply.rfind('.')));
+}
+
 }  // namespace
 
 void RecentUploads::note(const MessageView& message) {
@@ -77,19 +86,26 @@ bool RecentUploads::is_current(std::string_view chunks_subject, WallTime now) co
   return false;
 }
 
-bool ObjectGuard::is_abandoned(std::uint64_t chunks) const {
-  return std::find(abandoned_.begin(), abandoned_.end(), chunks) != abandoned_.end();
+std::optional<std::uint64_t> RecentUploads::chunks_named_by(std::uint64_t sequence) const {
+  for (const Version& version : versions_) {
+    if (version.metadata_sequence == sequence) {
+      return version.chunks_subject_hash;
+    }
+  }
+  return std::nullopt;
 }
 
-void ObjectGuard::abandon(std::uint64_t chunks) {
-  if (is_abandoned(chunks)) {
+bool ObjectGuard::is_abandoned(std::uint64_t chunks) const { return has_hash(abandoned_, chunks); }
+
+void ObjectGuard::remember(SlimDeque<std::uint64_t>& hashes, std::uint64_t hash) {
+  if (has_hash(hashes, hash)) {
     return;
   }
-  if (abandoned_.size() == recent_uploads_max) {
-    abandoned_.pop_front();
+  if (hashes.size() == recent_uploads_max) {
+    hashes.pop_front();
   }
-  abandoned_.push_back(chunks);
-  memory_.set(2 * abandoned_.size() * sizeof(chunks));
+  hashes.push_back(hash);
+  memory_.set(2 * (abandoned_.size() + reads_.size()) * sizeof(hash));
 }
 
 void ObjectGuard::on_refusal(const ApiError& error) {
@@ -104,7 +120,7 @@ std::optional<ApiError> ObjectGuard::check_publish(const MessageView& message) {
     return std::nullopt;
   }
   if (chunks->is_deleted) {
-    abandon(hash_of(chunks->subject));
+    remember(abandoned_, hash_of(chunks->subject));
     return std::nullopt;
   }
   // A copy of a bucket may begin with an object whose first chunks have expired.
@@ -121,15 +137,24 @@ std::optional<ApiError> ObjectGuard::check_publish(const MessageView& message) {
                              : api_errors::store_failed.with("object is missing chunks");
 }
 
-std::optional<ApiError> ObjectGuard::check_purge(std::string_view filter, WallTime now) {
+void ObjectGuard::on_get(std::uint64_t sequence, std::string_view reply) {
+  if (const std::optional<std::uint64_t> chunks = uploads_.chunks_named_by(sequence)) {
+    remember(reads_, key_for_client(*chunks, reply));
+  }
+}
+
+// A mirror takes no uploads, and may not have the mark of a deletion yet.
+std::optional<ApiError> ObjectGuard::check_purge(std::string_view filter, std::string_view reply,
+                                                 WallTime now) {
   const std::uint64_t chunks = hash_of(filter);
-  if (!is_abandoned(chunks) && uploads_.is_current(filter, now)) {
+  if (!stream_.config().mirror.has_value() && !is_abandoned(chunks) &&
+      !has_hash(reads_, key_for_client(chunks, reply)) && uploads_.is_current(filter, now)) {
     return api_errors::purge_failed.with(
         "these chunks belong to an object stored less than a minute ago; delete the object "
         "instead");
   }
   if (is_object_store(stream_)) {
-    abandon(chunks);
+    remember(abandoned_, chunks);
   }
   return std::nullopt;
 }

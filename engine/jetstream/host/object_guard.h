@@ -26,6 +26,8 @@ class RecentUploads {
   void note(const MessageView& message);
   // Whether the current metadata of a recent version names these chunks, and all are stored.
   bool is_current(std::string_view chunks_subject, WallTime now) const;
+  // The hash of the chunks' subject, if this is the metadata of a recent version.
+  std::optional<std::uint64_t> chunks_named_by(std::uint64_t sequence) const;
 
  private:
   struct Version {
@@ -49,11 +51,14 @@ class ObjectGuard {
 
   void on_refusal(const ApiError& error);
   std::optional<ApiError> check_publish(const MessageView& message);
-  std::optional<ApiError> check_purge(std::string_view filter, WallTime now);
+  // A client that reads the metadata and then purges its chunks means it: Gnat replaces that way.
+  void on_get(std::uint64_t sequence, std::string_view reply);
+  std::optional<ApiError> check_purge(std::string_view filter, std::string_view reply,
+                                      WallTime now);
 
  private:
   bool is_abandoned(std::uint64_t chunks) const;
-  void abandon(std::uint64_t chunks);
+  void remember(SlimDeque<std::uint64_t>& hashes, std::uint64_t hash);
 
   const Stream& stream_;
   const RecentUploads& uploads_;
@@ -62,6 +67,7 @@ class ObjectGuard {
   // overtake the rest of its upload. A full bucket refuses the mark, and nats-py then purges
   // anyway.
   SlimDeque<std::uint64_t> abandoned_;
+  SlimDeque<std::uint64_t> reads_;  // hashes of chunks and of the client that read their metadata
   MemoryCharge memory_;
 };
 

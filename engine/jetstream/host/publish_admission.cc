@@ -234,7 +234,7 @@ std::string_view PublishAdmission::transformed(std::string_view subject) {
 void PublishAdmission::process(const PublishCommand& publish) {
   const MessageView message{host_.writer().stamp(), stored_subject(publish.subject), publish.body,
                             publish.header_size};
-  if (message.header_size > 0) {
+  if (message.header_size > 0 || message.subject.starts_with("$O.")) {  // for the ObjectGuard
     process_with_headers(publish, message);
   } else if (FastBatches::is_for(publish.reply)) {
     publish_fast(FastBatches::read(publish.reply), message, no_publish_headers, publish.source,
@@ -248,7 +248,7 @@ void PublishAdmission::process(const PublishCommand& publish) {
                                                               MessageView message) {
   const Slice* source = publish.source;
   std::string plain;
-  if (message.headers().substr(0, header_start.size()) != header_start) {
+  if (message.header_size > 0 && !message.headers().starts_with(header_start)) {
     // A status line is not stored.
     const std::size_t line_end = std::min(message.headers().find("\r\n"), message.headers().size());
     plain.append(header_start.substr(0, header_start.size() - 2))

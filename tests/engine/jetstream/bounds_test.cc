@@ -225,6 +225,28 @@ TEST(Bounds, a_first_upload_that_times_out_is_whole_or_absent) {
   EXPECT_TRUE(has(bucket.purge("whole"), R"("purged":1)"));
 }
 
+TEST(Bounds, a_client_that_has_read_the_metadata_may_purge_a_new_object) {
+  Bucket bucket;
+  const auto ask = [&](const std::string& api, const std::string& reply, const std::string& body) {
+    return bucket.stage.shard.send(
+        bucket.publisher, "SUB " + reply + " " + reply + "\r\nPUB $JS.API.STREAM." + api +
+                              ".OBJ_B " + reply + " " + std::to_string(body.size()) + "\r\n" +
+                              body + "\r\n");
+  };
+  const std::string filter = R"({"filter":"$O.B.C.new"})";
+  bucket.upload("new", 1, R"("chunks":1)", "a");
+  ask("MSG.GET", "reader.1", R"({"last_by_subj":"$O.B.M.a"})");
+  EXPECT_TRUE(has(ask("PURGE", "uploader.1", filter), "delete the object instead"));
+  EXPECT_TRUE(has(ask("PURGE", "reader.2", filter), R"("purged":1)"));
+}
+
+TEST(Bounds, a_deletion_without_headers_lets_the_chunks_be_purged) {
+  Bucket bucket;
+  bucket.upload("new", 1, R"("chunks":1)", "a");
+  bucket.stage.answer("$O.B.M.a", R"({"nuid":"new","deleted":true})");
+  EXPECT_TRUE(has(bucket.purge("new"), R"("purged":1)"));
+}
+
 TEST(Bounds, the_cleanup_of_an_incomplete_first_upload_frees_its_space) {
   Bucket bucket;
   EXPECT_FALSE(has(bucket.upload("broken", 1, R"("chunks":2)", "a"), "error"));
