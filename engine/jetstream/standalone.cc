@@ -128,9 +128,14 @@ void Standalone::end_round() {
     }
     host->end_round();
     // A local log need not drain for a checkpoint, so it does not wait until the store asks.
+    if (host->is_ended()) {
+      continue;
+    }
     if (host->log().is_in_memory()) {
-      host->compact_index();
-    } else if (host->checkpoints().is_due() && !host->is_ended()) {
+      if (host->is_ready_for_checkpoint()) {
+        host->compact_index();
+      }
+    } else if (host->checkpoints().is_due()) {
       host->save_checkpoint();
     }
   }

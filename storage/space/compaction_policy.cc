@@ -39,6 +39,7 @@ std::uint64_t freed_share(const SegmentUse& use, const SpacePressure& pressure) 
 bool CompactionPolicy::advance(Instant now, std::uint64_t erasures) {
   now_ = now;
   pacer_.advance(now, erasures);
+  pacer_.limit_debt(now, segments_.live_bytes() + settings_.segment_bytes);
   return wake_at() <= now && std::exchange(has_postponed_, false);
 }
 

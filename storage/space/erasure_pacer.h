@@ -22,6 +22,10 @@ class ErasurePacer {
     paid_at_ = std::max(now, paid_at_ - time_for(bytes_per_erasure) * added);
     erasures_ = erasures;
   }
+  // Deleted data takes its debt along.
+  void limit_debt(Instant now, std::uint64_t bytes) {
+    paid_at_ = std::min(paid_at_, now + time_for(bytes));
+  }
   void charge(std::uint64_t bytes) { paid_at_ = paid_at_ + time_for(bytes); }
   // When the next segment may be copied, in a store with so many live bytes.
   Instant due_at(std::uint64_t live_bytes) const { return paid_at_ - time_for(live_bytes); }

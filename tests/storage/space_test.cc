@@ -84,6 +84,26 @@ TEST(CompactionPolicy, frees_space_between_rewrites_and_first_under_pressure) {
   EXPECT_EQ(policy.choose(3, {}), 1U);
 }
 
+TEST(CompactionPolicy, forgets_the_rewrites_of_deleted_data) {
+  const StoreSettings settings;
+  const std::uint64_t bytes = settings.segment_bytes;
+  SegmentTable segments;
+  for (std::uint32_t segment = 1; segment <= 20; ++segment) {
+    segments.add_file(segment, bytes);
+    segments.use(segment, 1, bytes);
+  }
+  segments.at(1).must_compact = true;
+  CompactionPolicy policy(settings, segments);
+  while (policy.choose(2, {}) == 1) {
+  }
+  for (std::uint32_t segment = 2; segment <= 20; ++segment) {
+    segments.release(segment, 1, bytes);
+  }
+  policy.advance({}, 0);
+  const auto one_segment = static_cast<std::int64_t>(bytes / ErasurePacer::bytes_per_second);
+  EXPECT_EQ(policy.wake_at(), Instant() + seconds(one_segment));
+}
+
 TEST(WriteThrottle, delays_entries_in_order_and_lets_votes_pass) {
   WriteThrottle throttle;
   std::vector<StoreEvent> events = {EntriesDurable{{1}, 1}, VoteDurable{}};
