@@ -130,7 +130,6 @@ add_library(rubus_io STATIC
   backup/lineage.cc
   backup/origin_holds.cc
   backup/replacement_check.cc
-  backup/feeder_check.cc
   backup/restore_command.cc
   backup/restore_run.cc
   backup/retention.cc

@@ -8,7 +8,6 @@
 
 #include "io/backup/archive_check.h"
 #include "io/backup/backup_error.h"
-#include "io/backup/feeder_check.h"
 #include "io/backup/origin_holds.h"
 #include "io/backup/replacement_check.h"
 #include "io/backup/stream_survey.h"
@@ -62,7 +61,7 @@ class RestoreRun {
   void run() {
     find_unused_streams();
     refuse_conflicts();
-    check_feeders();
+    find_damaged_archive();
     read_links();
     warn_of_limits();
     hold_replaced_streams();
@@ -85,11 +84,6 @@ class RestoreRun {
       }
       if (is_left_alone(stream.name)) {
         return visible_text(stream.name) + ": exists, not restored\n";
-      }
-      if (const auto feeder = failing_feeders_.find(stream.name);
-          feeder != failing_feeders_.end()) {
-        throw BackupError("it is unchanged, because it may hold the only copies of messages from " +
-                          feeder->second + ", which is not restored; use --stream to force it");
       }
       if (!is_reachable_) {
         throw BackupError("no server is reachable");
@@ -210,19 +204,36 @@ class RestoreRun {
     }
   }
 
-  void check_feeders() {
-    std::vector<SavedStream> replaced = streams_;
-    std::erase_if(replaced, [this](const SavedStream& each) {
-      return !choice_.overwrites || !exists(each.name) || listed(each.name).is_offline;
-    });
-    if (replaced.size() > 1) {
-      failing_feeders_ = find_failing_feeders(client_, directory_, replaced, choice_.settings);
+  // What its stream has moved since the backup may exist only in a stream that is replaced first.
+  void find_damaged_archive() {
+    const auto is_replaced = [this](const SavedStream& each) { return exists(each.name); };
+    if (!choice_.overwrites || streams_.size() < 2 || std::ranges::none_of(streams_, is_replaced)) {
+      return;
     }
+    for (const SavedStream& stream : streams_) {
+      try {
+        verify_saved_stream(directory_.path_of(stream), stream, true);
+      } catch (const std::runtime_error&) {
+        damaged_ = stream.name;  // reported when it is the stream's turn
+        return;
+      }
+    }
+  }
+
+  void release_spare_copy(const std::string& name, const ReplacedStream& replaced) const {
+    if (damaged_.empty()) {
+      std::filesystem::remove_all(replaced.spare_folder());
+      return;
+    }
+    remark("restore",
+           visible_text(name + ": the previous stream stays in " +
+                        replaced.spare_folder().string() + ", because the archive of " + damaged_ +
+                        " is damaged and messages may have moved from there"));
   }
 
   void read_links() {
     for (const SavedStream& stream : streams_) {
-      if (is_left_alone(stream.name) || failing_feeders_.contains(stream.name)) {
+      if (is_left_alone(stream.name)) {
         continue;
       }
       try {
@@ -372,6 +383,7 @@ class RestoreRun {
       restore_stream(client_, folder, stream, settings);
     } else {
       replaced->replace(folder, stream, settings);
+      release_spare_copy(stream.name, *replaced);
     }
     examine_restored(stream, settings.last_sequence_min);
   }
@@ -405,7 +417,7 @@ class RestoreRun {
   std::map<std::string, ReplacedStream> replaced_;
   std::set<std::string> unused_;  // they exist, but never held a message
   std::set<std::string> unanswered_;
-  std::map<std::string, std::string> failing_feeders_;  // by the stream that has to stay
+  std::string damaged_;  // a stream whose archive is; empty if none is known
   OriginHolds origin_holds_{client_};
   bool is_reachable_ = true;
 };

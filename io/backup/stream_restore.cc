@@ -228,7 +228,6 @@ void ReplacedStream::replace(const std::filesystem::path& folder, const SavedStr
     std::filesystem::remove_all(spare_folder_);
     throw BackupError(cause + "; the server has the previous stream");
   }
-  std::filesystem::remove_all(spare_folder_);
 }
 
 }  // namespace rubus::io

@@ -38,6 +38,8 @@ class ReplacedStream {
   // If the server refuses the replacement, puts the previous stream back and throws.
   void replace(const std::filesystem::path& folder, const SavedStream& stream,
                RestoreSettings settings);
+  // The caller deletes it once replace() has succeeded.
+  const std::filesystem::path& spare_folder() const { return spare_folder_; }
 
  private:
   BackupClient& client_;

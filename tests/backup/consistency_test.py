@@ -164,21 +164,19 @@ class Consistency(GenerationsCase):
                           for name in ("JOBS", "X", "Y")],
                          [{"dead_letter": f"{name}.dead"} for name in ("RETRY", "Y", "back")])
 
-    def test_a_target_stays_if_its_feeder_cannot_be_restored(self):
+    def test_a_damaged_archive_keeps_the_spare_copy_that_has_its_dead_letters(self):
         node, = self.servers(rubus())
         client = node.connect()
-        for name in ("A", "OTHER"):
-            self.add_stream(client, name)
-        self.add_queue(client, "B", "A")
-        self.add_queue(client, "C", "B", 1)
+        self.add_stream(client, "FAILED")
+        self.add_queue(client, "JOBS", "FAILED", 1)
         self.run_tool("backup", node)
-        for name in "CB":
-            self.terminate_one(client, name)
-        self.damage("C")
+        self.terminate_one(client, "JOBS")
+        self.must(client, "STREAM.DELETE.JOBS")
+        self.damage("JOBS")
         output = self.run_tool("restore", node, "--overwrite", status=1)
-        self.assertEqual(re.findall(r"(\w+): replaced", output), ["OTHER"])
-        self.assertIn("only copies of messages from B", output)
-        self.assertEqual(self.payloads(client, *"ABC"), {"C0"})
+        spare, = self.folder.glob("replaced-FAILED-*")
+        self.assertIn(f"stays in {spare}, because the archive of JOBS is damaged", output)
+        self.assertEqual(json.loads((spare / "backup.json").read_text())["state"]["messages"], 1)
 
     def test_the_first_stream_is_held_and_redrives_wait_during_a_restore(self):
         node, = self.servers(rubus())
