@@ -6,6 +6,7 @@ set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 tools=${RUBUS_TOOLS:-$HOME/.cache/rubus}
+PATH=$tools/toolchain/bin:$PATH  # from ./dev setup
 mkdir -p "$tools/bin"
 exec 8>"$tools/.deploy.lock"
 flock 8

@@ -15,7 +15,7 @@ fi
 run_digest() {
   local binary=$1
   if file -b "$binary" | grep -q aarch64 && [ "$(uname -m)" != aarch64 ]; then
-    qemu-aarch64 -L /usr/aarch64-linux-gnu "$binary" digest --seeds "$seeds"
+    qemu-aarch64 "$binary" digest --seeds "$seeds"
   else
     "$binary" digest --seeds "$seeds"
   fi

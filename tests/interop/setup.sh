@@ -11,6 +11,7 @@ set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 tools=${RUBUS_TOOLS:-$HOME/.cache/rubus}
+PATH=$tools/toolchain/bin:$PATH  # from ./dev setup
 cache=$tools/interop
 mkdir -p "$cache" "$tools/bin"
 

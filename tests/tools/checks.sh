@@ -153,6 +153,7 @@ command_programs() {
     setup_build
     build release rubus
   fi
+  setup_python
   need_packages etcd-client
   refresh=no install_go_tool kine github.com/k3s-io/kine v0.17.6
   need_python_tools taskiq taskiq-nats==0.7.0 taskiq==0.13.0 nats-py==2.17.0
