@@ -68,6 +68,7 @@ class Consumer {
   const DeadLetters& dead_letters() const { return dead_; }
   DeadLetters& dead_letters() { return dead_; }  // for checkpoints
   const LeavingMessages& leaving() const { return dead_.leaving(); }
+  void mark_spent(std::uint64_t sequence) { dead_.leaving().mark_spent(sequence); }
   // A delivery reserves what its message costs as a dead letter, because a failure cannot be
   // refused.
   std::uint64_t leaving_reserve_each() const {

@@ -25,6 +25,7 @@ class LeavingMessages {
     std::uint64_t number = 0;    // unique, because a message can fail again after a redrive
     bool is_terminated = false;  // otherwise it has reached max_deliver
     std::string detail;          // the reason that the client gave
+    bool is_spent = false;       // a leader has seen that it has no hops left; not logged
   };
   // `returned`: the consumer will deliver it again, or no longer has a destination.
   enum class End : std::uint8_t { moved, lost, returned };
@@ -32,6 +33,7 @@ class LeavingMessages {
   const SortedMap<std::uint64_t, Entry>& all() const { return entries_; }
   bool empty() const { return entries_.empty(); }
   bool contains(std::uint64_t sequence) const { return !empty() && entries_.contains(sequence); }
+  std::size_t movable() const { return entries_.size() - spent_; }
   bool was_used() const { return begun_ > 0; }
   std::uint64_t moved() const { return moved_; }
   std::uint64_t lost() const { return lost_; }
@@ -46,12 +48,16 @@ class LeavingMessages {
     }
     const auto found = entries_.find(sequence);
     detail_bytes_ -= found->second.detail.size();
+    spent_ -= found->second.is_spent ? 1U : 0U;
     entries_.erase(found);
     moved_ += how == End::moved ? 1 : 0;
     lost_ += how == End::lost ? 1 : 0;
     return true;
   }
 
+  void mark_spent(std::uint64_t sequence) {
+    spent_ += std::exchange(entries_[sequence].is_spent, true) ? 0U : 1U;
+  }
   // For dead letters that were removed before it was their turn to leave.
   void count_lost(std::uint64_t count) { lost_ += was_used() ? count : 0; }
 
@@ -89,6 +95,7 @@ class LeavingMessages {
 
   SortedMap<std::uint64_t, Entry> entries_;
   std::uint64_t detail_bytes_ = 0;
+  std::size_t spent_ = 0;
   std::uint64_t begun_ = 0;
   std::uint64_t moved_ = 0;
   std::uint64_t lost_ = 0;

@@ -2,6 +2,7 @@
 // must restart on, replicate, back up and purge within that limit; Node checks the real heap.
 // Long subjects make the state reach the limit after few messages. See ADR 69.
 #include <algorithm>
+#include <format>
 #include <functional>
 #include <string>
 #include <utility>
@@ -212,20 +213,31 @@ void fail_all_deliveries(TaskWorld& world) {
       world, [](std::uint64_t /*number*/) { return "A.x"; }, messages);
   world.subscribe("pull");
   std::uint64_t delivered = 0;
+  const std::string settings =
+      R"("ack_policy":"explicit","max_ack_pending":-1,"ack_wait":40000000000,"max_deliver":1)";
+  const std::string target = R"(,"metadata":{"rubus.dead_letter":"later.x"})";
+  const bool adds_target_later = one_in(world, 2);
   for (std::uint64_t number = 0; number < consumers; ++number) {
-    add_consumer(world, number_text(number),
-                 R"("ack_policy":"explicit","max_ack_pending":-1,"ack_wait":40000000000,)"
-                 R"("max_deliver":1,"metadata":{"rubus.dead_letter":"later.x"})");
+    add_consumer(world, number_text(number), settings + (adds_target_later ? "" : target));
   }
+  std::vector<std::uint64_t> deliveries;
   for (std::uint64_t number = 0; number < consumers; ++number) {
     world.send({"$JS.API.CONSUMER.MSG.NEXT.A." + number_text(number),
                 "pull",
                 {},
                 R"({"expires":2000000000,"batch":)" + number_text(messages) + "}"});
     world.wait(seconds(3));
+    deliveries.push_back(0);
     for (const Frame& frame : world.take_received()) {
-      delivered += frame.reply.empty() ? 0U : 1U;
+      deliveries.back() += frame.reply.empty() ? 0U : 1U;
     }
+  }
+  for (std::uint64_t number = 0; number < consumers; ++number) {
+    const std::string name = number_text(number);
+    const std::string update = std::format(
+        R"({{"stream_name":"A","config":{{"durable_name":"{}",{}{}}}}})", name, settings, target);
+    const Frame answer = world.request("$JS.API.CONSUMER.CREATE.A." + name, update);
+    delivered += mentions(answer.payload(), "10023") ? 0 : deliveries[number];
   }
   world.wait(seconds(45));
   require_within_budget(world);

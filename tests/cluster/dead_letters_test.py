@@ -162,6 +162,20 @@ class Settings(LetterCase):
         self.terminate("a1")
         self.assertEqual(self.letters(), ["a1"])
 
+    def test_messages_without_hops_do_not_keep_earlier_failures_from_moving(self):
+        config = {"max_deliver": 1}
+        self.consumer(config=config)
+        for number in range(70):
+            self.client.pub("s.a.x", str(number),
+                            headers=b"NATS/1.0\r\nRubus-Dead-Letter-Hops: 8\r\n\r\n")
+        self.store("a1")
+        for message in self.fetch().values():
+            self.answer(message, "-NAK")
+        self.expect()
+        self.consumer(dead_letter="d.x", config=config)
+        self.assertEqual(self.moved(1)["rubus"]["dead_letters_waiting"], 70)
+        self.info(lambda info: "cycle" in info["rubus"].get("dead_letter_error", ""))
+
     def test_all_waiting_letters_are_counted_and_so_is_their_loss(self):
         config = {"max_deliver": 1}
         self.consumer(config=config)

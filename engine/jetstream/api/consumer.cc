@@ -186,7 +186,11 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
     return;
   }
   const std::uint64_t bytes = consumer_config_bytes(wanted);
-  const std::uint64_t added = bytes - std::min(bytes, consumer_config_bytes(now));
+  const bool gains_target =
+      now.settings.dead_letter.empty() && !wanted.settings.dead_letter.empty();
+  const std::uint64_t added =
+      bytes - std::min(bytes, consumer_config_bytes(now)) +
+      (gains_target ? host.state().pending().size() * LeavingMessages::bytes_each : 0);
   if (added > 0 && call.refuses(check_consumer_memory(call, home, added))) {
     return;
   }

@@ -288,7 +288,7 @@ void AckHandler::set_leaving_messages_aside() {
 // They reached max_deliver while there was no destination. A few at a time bound the memory.
 void AckHandler::move_earlier_dead_letters() {
   constexpr std::size_t leaving_max = 64;
-  while (!consumer_.dead_letters().empty() && consumer_.leaving().all().size() < leaving_max &&
+  while (!consumer_.dead_letters().empty() && consumer_.leaving().movable() < leaving_max &&
          may_set_aside()) {
     const std::optional<std::uint64_t> sequence = consumer_.dead_letters().first_staying();
     if (!sequence.has_value()) {

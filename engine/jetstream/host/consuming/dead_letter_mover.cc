@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::size_t letters_per_batch = 64;
 constexpr std::uint64_t letter_bytes_per_batch = std::uint64_t{256} << 10U;
+constexpr const char* spent_error = "the waiting messages are in a cycle of dead letters";
 
 }  // namespace
 
@@ -32,7 +33,8 @@ DeadLetterMover::DeadLetterMover(JetStreamContext& context, StreamReplica& home,
 
 bool DeadLetterMover::is_current(std::uint64_t sequence, const Letter& letter) const {
   const auto found = consumer_.leaving().all().find(sequence);
-  return found != consumer_.leaving().all().end() && found->second.number == letter.number;
+  return found != consumer_.leaving().all().end() && found->second.number == letter.number &&
+         !found->second.is_spent;
 }
 
 void DeadLetterMover::record_confirmed() {
@@ -62,8 +64,8 @@ void DeadLetterMover::run() {
       (!has(State::sent) || client_.is_due())) {
     end_batch();
   }
-  if (consumer_.leaving().empty()) {
-    error_.clear();
+  if (consumer_.leaving().movable() == 0) {
+    error_ = consumer_.leaving().empty() ? "" : spent_error;
   } else if (batch_.empty() && client_.is_due()) {
     begin_batch();
   }
@@ -75,10 +77,14 @@ void DeadLetterMover::run() {
 void DeadLetterMover::begin_batch() {
   const auto& leaving = consumer_.leaving().all();
   auto at = leaving.lower_bound(next_sequence_);
-  for (std::uint64_t bytes = 0; batch_.size() < std::min(letters_per_batch, leaving.size()) &&
-                                bytes < letter_bytes_per_batch;
+  for (std::uint64_t bytes = 0;
+       batch_.size() < std::min(letters_per_batch, consumer_.leaving().movable()) &&
+       bytes < letter_bytes_per_batch;
        ++at) {
     at = at == leaving.end() ? leaving.begin() : at;
+    if (at->second.is_spent) {
+      continue;
+    }
     const DeferredMessages::Copy* const copy = consumer_.deferred().find_copy(at->first);
     bytes += copy != nullptr ? copy->bytes.size() : home_.stream().messages().size_bound(at->first);
     batch_[at->first] = {at->second.number};
@@ -168,10 +174,9 @@ void DeadLetterMover::send(std::uint64_t sequence, Letter& letter, const Message
   }
   letter.target = targets.front()->name;
   const bool has_no_hops = dead_letter_hops(message.headers()) >= hops_max;
-  // No retry can move it, and a publisher may have set the header: it must hold up no others.
-  if (has_no_hops && consumer_.pending().contains(sequence) && home_.serves() &&
-      feature_level(context_) >= feature::safe_dead_letters) {
-    home_.writer().record_event(consumer_, {ConsumerEvent::Kind::set_aside, sequence});
+  if (has_no_hops && home_.serves() && feature_level(context_) >= feature::safe_dead_letters) {
+    letter.state = State::confirmed;  // record_confirmed() drops it
+    return set_spent_aside(sequence);
   }
   if (letter.target == own || has_no_hops) {
     return fail(letter, "sequence " + number_text(sequence) + " is in a cycle of dead letters");
@@ -195,6 +200,17 @@ void DeadLetterMover::send(std::uint64_t sequence, Letter& letter, const Message
   if (!context_.post.send(home_.account(), subject, reply_prefix_ + identity, headers,
                           message.payload())) {
     fail(letter, "stream " + in_quotes(letter.target) + " has no leader");
+  }
+}
+
+// No retry can move it, and a publisher may have set the header, so it must hold up no others.
+void DeadLetterMover::set_spent_aside(std::uint64_t sequence) {
+  if (consumer_.pending().contains(sequence)) {
+    home_.writer().record_event(consumer_, {ConsumerEvent::Kind::set_aside, sequence});
+  }
+  consumer_.mark_spent(sequence);
+  if (client_.may_warn()) {
+    warn("keeps sequence " + number_text(sequence) + ", which is in a cycle of dead letters");
   }
 }
 
@@ -254,7 +270,7 @@ void DeadLetterMover::report_losses() {
 
 void DeadLetterMover::on_consumer_deleted() {
   if (const std::uint64_t count =
-          consumer_.leaving().all().size() + consumer_.deferred().copies()) {
+          consumer_.dead_letters().waiting() + consumer_.deferred().copies()) {
     warn("is deleted with " + number_text(count) + " unstored or redriven dead letters");
   }
 }

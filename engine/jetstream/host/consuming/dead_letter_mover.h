@@ -53,6 +53,7 @@ class DeadLetterMover {
   void read(std::uint64_t sequence);
   void on_read(std::uint64_t sequence, const MessagesRead& read);
   void send(std::uint64_t sequence, Letter& letter, const MessageView& message);
+  void set_spent_aside(std::uint64_t sequence);
   void on_reply(const PublishCommand& publish);
   void fail(Letter& letter, std::string error);
   void report_losses();
