@@ -5,11 +5,12 @@
 // (XXH3 for text), never Abseil's default, which is seeded by an address.
 #pragma once
 
+#include <cstdint>  // Debian 12's Abseil needs it, but does not include it
+
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/flat_hash_set.h>
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>

@@ -1,11 +1,12 @@
 #include "sim/meter/repeatable_heap.h"
 
+#include <cstdint>  // Debian 12's Abseil needs it, but does not include it
+
 #include <absl/container/flat_hash_set.h>
 
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cstdint>
 #include <cstdlib>
 #include <cstring>
 

@@ -61,7 +61,7 @@ ARCHIVE_SINS = [
     ("libm", "symbols", "takes pow from",
      "#include <cmath>\ndouble sin_of(double a, double b) { return std::pow(a, b); }"),
     ("Abseil's default hash", "symbols", "kSeed",
-     "#include <absl/container/flat_hash_map.h>\n#include <string>\n"
+     "#include <cstdint>\n#include <absl/container/flat_hash_map.h>\n#include <string>\n"
      "int sin(absl::flat_hash_map<std::string, int>& m, const std::string& k) { return m[k]; }"),
     ("std hash of text", "symbols", "_Hash_bytes",
      "#include <string_view>\n#include <functional>\n"

@@ -1,5 +1,6 @@
 """./dev in a copy of its files, with stand-ins for the build and the server."""
 
+import platform
 import re
 import shutil
 import socket
@@ -15,13 +16,21 @@ ROOT = Path(__file__).resolve().parents[2]
 class DevScript(unittest.TestCase):
     def setUp(self):
         self.tree = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        shutil.copy(ROOT / "dev", self.tree)
+        for name in ("dev", ".python-version"):
+            shutil.copy(ROOT / name, self.tree)
         for folder in ("tests/tools", "io/console"):
             shutil.copytree(ROOT / folder, self.tree / folder)
         self.stand_in("bin/dpkg-query", "echo install ok installed")
-        self.stand_in("bin/cmake", 'echo "$*" >>cmake.log')
+        self.stand_in("bin/cmake", 'echo "$*" >>cmake.log; echo cmake version 4.4.0')
+        self.stand_in("bin/c++", "echo 16.1.0")
+        self.stand_in("bin/micromamba", "exit 1")
         self.stand_in("build/release/rubus", 'echo "server $*"')
-        (self.tree / "bin/python3").symlink_to(sys.executable)
+        self.toolchain = self.tree / ".cache/rubus/toolchain/bin"
+        self.toolchain.mkdir(parents=True)
+        version = (ROOT / ".python-version").read_text().strip()
+        for link in (self.tree / "bin/python3", self.toolchain / "python3",
+                     self.toolchain / f"python{version}"):
+            link.symlink_to(sys.executable)
         registry = self.enterContext(socket.socket())  # it does not listen
         registry.bind(("127.0.0.1", 0))
         self.environment = {
@@ -62,6 +71,17 @@ class DevScript(unittest.TestCase):
         self.shell("./dev shipped && ./dev shipped && echo >>engine/a.cc && ./dev shipped")
         self.assertEqual(re.findall(r"PROFILE=(\w+)", (self.tree / "cmake.log").read_text()),
                          ["generate", "generate", "use", "use", "generate", "use"])
+
+    def test_an_old_compiler_is_replaced_once_and_shipped_programs_get_no_path(self):
+        self.stand_in("bin/c++", "echo 12.2.0")
+        self.stand_in("bin/micromamba", 'echo "$*" >>conda.log')
+        place = self.tree / ".cache/rubus/conda-gcc"
+        self.stand_in(place / "lib/gcc/target/16/specs", "")
+        self.stand_in(place / f"bin/{platform.machine()}-conda-linux-gnu-g++", 'echo "16.1.0 $*"')
+        self.shell("./dev build && ./dev build")
+        self.assertEqual((self.tree / "conda.log").read_text().count("create"), 1)
+        self.assertEqual(["-rpath" in self.shell(f"{self.toolchain}/c++ {flags} -o a a.cc")
+                          for flags in ("", "-c", "-static-libstdc++")], [True, False, False])
 
     def test_the_page_of_a_missing_console_needs_no_registry(self):
         self.shell("python3 io/console/bundle.py page.cc --missing")
