@@ -164,7 +164,8 @@ class Nights(JobCase):
 
     def run_night(self, live, faults, *flags):
         keep = self.random.choice(((1, 0, 0), (1, 2, 0), (2, 2, 1)))
-        flags = (*flags, *map("--keep-{}={}".format, ("last", "daily", "weekly"), keep))
+        flags = (*flags, *map("--keep-{}={}".format, ("last", "daily", "weekly"), keep,
+                              strict=True))
         before = [self.protected(self.generations(each)) for each in (self.folder, self.offsite)]
         output, has_succeeded = self.run_job(faults, flags)
         local, offsite = self.generations(self.folder), self.generations(self.offsite)

@@ -28,7 +28,7 @@ add_program() {  # name, path, leading arguments
 add_compiler() {  # name, folder of libstdc++, path, leading arguments
   add_command "$1" 'case " $* " in' \
     "  *' -'[cEx]' '* | *' -static-libstdc++ '*) ;;" \
-    "  *' -o '*) set -- \"\$@\" -Wl,-rpath,$(printf %q "$2") ;;" esac \
+    "  *' -o '*) set -- \"\$@\" -Wl,-rpath,$(printf %q "$2") ;;" 'esac' \
     "exec $(printf '%q ' "${@:3}")\"\$@\""
 }
 

@@ -81,13 +81,15 @@ function mqttString(text: string): number[] {
   return [data.length >> 8, data.length & 255, ...data];
 }
 
-function packet(kind: number, flags: number, ...parts: number[][]): Uint8Array {
+type Packet = Uint8Array<ArrayBuffer>;
+
+function packet(kind: number, flags: number, ...parts: number[][]): Packet {
   const body = parts.flat();
   return Uint8Array.from([kind << 4 | flags].concat(varint(body.length), body));
 }
 
 // A token or a bearer JWT goes in the password field. The server chooses the client id.
-function connectPacket(): Uint8Array {
+function connectPacket(): Packet {
   const login = currentLogin();
   const signed = keyAuthenticator(login)?.("") as {jwt?: string} | undefined;
   if (signed && !signed.jwt) throw new Error("MQTT has no login with an nkey.");
@@ -99,7 +101,7 @@ function connectPacket(): Uint8Array {
     ...[user, password].map(each => each ? mqttString(each) : []));
 }
 
-function publishPacket({topic, payload, qos, retain, properties}: MqttPublish): Uint8Array {
+function publishPacket({topic, payload, qos, retain, properties}: MqttPublish): Packet {
   const userProperty = 0x26;
   const list = properties.flatMap(pair => [userProperty, ...pair.flatMap(mqttString)]);
   return packet(kinds.publish, qos << 1 | Number(retain), mqttString(topic), qos ? packetId : [],
@@ -117,7 +119,7 @@ function checkReason(kind: number, body: Uint8Array): void {
 // On a connection of its own with the person's login, so that MQTT's permissions apply.
 export async function publishMqtt(message: MqttPublish): Promise<void> {
   const [hello, publish] = [connectPacket(), publishPacket(message)];
-  const answers: Record<number, Uint8Array[]> = {
+  const answers: Record<number, Packet[]> = {
     [kinds.connack]: message.qos > 0 ? [publish] : [publish, packet(kinds.pingreq, 0)],
     [kinds.pubrec]: [packet(kinds.pubrel, 2, packetId)]};
   const lastKind = [kinds.pingresp, kinds.puback, kinds.pubcomp][message.qos];
