@@ -88,9 +88,8 @@ class LeavingMessages {
   }
 
  private:
-  void add(std::uint64_t sequence, Entry entry) {
-    const std::size_t bytes = entry.detail.size();
-    detail_bytes_ += entries_.try_emplace(sequence, std::move(entry)).second ? bytes : 0;
+  void add(std::uint64_t sequence, const Entry& entry) {
+    detail_bytes_ += entries_.try_emplace(sequence, entry).second ? entry.detail.size() : 0;
   }
 
   SortedMap<std::uint64_t, Entry> entries_;

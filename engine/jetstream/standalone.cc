@@ -127,10 +127,10 @@ void Standalone::end_round() {
       continue;
     }
     host->end_round();
-    // A local log need not drain for a checkpoint, so it does not wait until the store asks.
     if (host->is_ended()) {
       continue;
     }
+    // A local log need not drain for a checkpoint, so it does not wait until the store asks.
     if (host->log().is_in_memory()) {
       if (host->is_ready_for_checkpoint()) {
         host->compact_index();

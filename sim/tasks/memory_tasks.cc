@@ -220,12 +220,13 @@ void fail_all_deliveries(TaskWorld& world) {
   for (std::uint64_t number = 0; number < consumers; ++number) {
     add_consumer(world, number_text(number), settings + (adds_target_later ? "" : target));
   }
+  const std::uint64_t batch = adds_target_later ? 6500 : messages;  // an update needs some memory
   std::vector<std::uint64_t> deliveries;
   for (std::uint64_t number = 0; number < consumers; ++number) {
     world.send({"$JS.API.CONSUMER.MSG.NEXT.A." + number_text(number),
                 "pull",
                 {},
-                R"({"expires":2000000000,"batch":)" + number_text(messages) + "}"});
+                R"({"expires":2000000000,"batch":)" + number_text(batch) + "}"});
     world.wait(seconds(3));
     deliveries.push_back(0);
     for (const Frame& frame : world.take_received()) {
