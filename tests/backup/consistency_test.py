@@ -164,12 +164,16 @@ class Consistency(GenerationsCase):
                           for name in ("JOBS", "X", "Y")],
                          [{"dead_letter": f"{name}.dead"} for name in ("RETRY", "Y", "back")])
 
-    def test_a_damaged_archive_keeps_the_spare_copy_that_has_its_dead_letters(self):
+    def with_a_saved_job(self):
         node, = self.servers(rubus())
         client = node.connect()
         self.add_stream(client, "FAILED")
         self.add_queue(client, "JOBS", "FAILED", 1)
         self.run_tool("backup", node)
+        return node, client
+
+    def test_a_damaged_archive_keeps_the_spare_copy_that_has_its_dead_letters(self):
+        node, client = self.with_a_saved_job()
         self.terminate_one(client, "JOBS")
         self.must(client, "STREAM.DELETE.JOBS")
         self.damage("JOBS")
@@ -179,11 +183,7 @@ class Consistency(GenerationsCase):
         self.assertEqual(json.loads((spare / "backup.json").read_text())["state"]["messages"], 1)
 
     def test_the_first_stream_is_held_and_redrives_wait_during_a_restore(self):
-        node, = self.servers(rubus())
-        client = node.connect()
-        self.add_stream(client, "FAILED")
-        self.add_queue(client, "JOBS", "FAILED", 1)
-        self.run_tool("backup", node)
+        node, client = self.with_a_saved_job()
 
         def look():
             answer = self.request(client, "$JS.API.CONSUMER.REDRIVE.JOBS.worker.1.1.0.JOBS.a", "")
