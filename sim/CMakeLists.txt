@@ -192,9 +192,10 @@ add_executable(rubus_sim
   commands/command_replay.cc commands/command_diverge.cc commands/command_speed.cc
   commands/command_jepsen.cc commands/command_timeline.cc commands/recording_set.cc commands/help.cc
   commands/failure.cc commands/totals.cc)
-# The Debian package ships it, and depends on no particular libstdc++.
+# Both run where only Debian's older libstdc++ is installed: in the package, and under QEMU.
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT RUBUS_SANITIZE)
   target_link_options(rubus_sim PRIVATE -static-libgcc -static-libstdc++)
+  target_link_options(rubus_train PRIVATE -static-libgcc -static-libstdc++)
 endif()
 set_target_properties(rubus_sim PROPERTIES OUTPUT_NAME rubus-sim KEEPS_SYMBOLS ON)
 target_link_libraries(rubus_sim PRIVATE rubus_sim_tasks rubus_sim_commit rubus_hostile_heap)
