@@ -53,6 +53,7 @@ class Account {
   // to be counted by count_interest().
   void join(PeerLinks& links);
   bool is_joined() const { return links_ != nullptr; }
+  const PeerLinks& links() const { return *links_; }  // once it is joined
   void count_interest(const Subscription& subscription) { count(subscription, 1); }
   const InterestTable* interest() const { return interest_.get(); }
 

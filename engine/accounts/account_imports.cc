@@ -70,16 +70,20 @@ std::optional<std::string> queue_of_shadow(const Accounts& accounts, const Accou
     return std::string(queue);
   }
   const bool is_hubs = side_of(original) == InterestSide::leaf_hub;
-  // A hub chooses a server of a leaf cluster for each group, and each of them would send it a
-  // copy. So the one server that runs imports serves the hub's groups. A detour has no detour.
-  if (is_hubs && (accounts.step.options->cluster.enabled || is_detour_queue(queue))) {
+  const bool is_internal = is_observer_queue(queue) || is_cluster_queue(queue);
+  const bool is_detour =
+      is_hubs && !is_internal &&
+      !accounts.links().hub_forbids(accounts.find(rule.account()), wish, detour_to(queue));
+  // If a hub chose several servers of a leaf cluster, each of them would send it a copy. Only a
+  // Rubus hub sends a detour to the one that runs the imports; that one serves all other groups.
+  const bool is_served_with_imports =
+      accounts.step.options->cluster.enabled && !(is_detour && peer_reads_paths(original));
+  if (is_hubs && (is_served_with_imports || is_detour_queue(queue))) {
     return std::string();
   }
-  if (is_observer_queue(queue) || is_cluster_queue(queue)) {
+  if (is_internal) {
     return queue_of_way(queue, accounts.delivery.subject_space_of(importer), rule);
   }
-  const bool is_detour = is_hubs && !accounts.links().hub_forbids(accounts.find(rule.account()),
-                                                                  wish, detour_to(queue));
   return is_detour ? detour_to(queue) : std::string(queue);
 }
 

@@ -84,8 +84,10 @@ void count_if_output(const FanOut& fan, Subscription& remote) {
 bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view subject) {
   Subscription& original = *shadow.original;
   PeerLink& link = *original.peer;
-  const bool is_for_another_server = link.role.is_spoke && fan.source.hub_copy == HubCopy::other;
-  if (original.is_queue() && !shadow.subscription->is_queue() &&
+  const bool is_plain = !shadow.subscription->is_queue();  // a group is served where it is listed
+  const bool is_for_another_server =
+      is_plain && link.role.is_spoke && fan.source.hub_copy == HubCopy::other;
+  if (original.is_queue() && is_plain &&
       !needs_hub(fan.source, fan.publish, fan.wanted, original.queue())) {
     return false;
   }
@@ -265,6 +267,9 @@ void send_to_member(const FanOut& fan, const QueueMatch& queue, Subscription& re
 
 // A publisher's messages stay in order only if they all go to the same server of a leaf cluster.
 // That is the one behind the oldest leaf connection, or else behind the oldest route that works.
+// A detour goes there too, so that the cluster returns one copy for the group and for all others.
+// This server's own import comes first: another leaf server would not return the message to a hub
+// that drops paths.
 [[gnu::noinline]] bool offer_to_cluster(const FanOut& fan, const QueueMatch& queue) {
   const auto rank = [](const PeerLink& link) {
     return std::tuple(link.kind() != ConnectionKind::leaf, link.role.is_paused_route(),
@@ -334,7 +339,7 @@ bool offer_queue(const FanOut& fan, const QueueMatch& queue) {
     const std::size_t first = members <= 1 ? 0 : static_cast<std::size_t>(choice.below(members));
     return offer_one(fan, queue.members, first);
   }
-  if (members == 0 && is_cluster_queue(queue.name)) [[unlikely]] {
+  if (members == 0 && (is_cluster_queue(queue.name) || is_detour_queue(queue.name))) [[unlikely]] {
     return offer_to_cluster(fan, queue);
   }
   const std::uint64_t remote = weight_of(fan.source, fan.publish, queue, MemberRank::equal);
@@ -351,26 +356,17 @@ bool offer_queue(const FanOut& fan, const QueueMatch& queue) {
   return offer_last(fan, queue) || offer_paused(fan, queue);
 }
 
-// This server's own import comes first: another leaf server would not return the message to a hub
-// that drops paths.
-bool take_detour(const FanOut& fan, const QueueMatch& detour) {
-  const std::size_t own = detour.imported.size();
-  return (own > 0 && offer_one(fan, detour.imported,
-                               static_cast<std::size_t>(fan.step.queue_choice.below(own)))) ||
-         offer_queue(fan, detour);
-}
-
 // The last way to a group. A peer that knows no detours lists them beside the group itself.
 [[gnu::noinline]] bool offer_detour(const FanOut& fan, const QueueMatch& detour) {
   const QueueMatch* const direct = find_queue(fan.wanted, without_detour(detour.name));
   const bool has_other_way =
       direct != nullptr && (is_due(fan, direct->name) || !fan.source.peer->role.reads_paths);
-  return !has_other_way && take_detour(fan, detour);
+  return !has_other_way && offer_queue(fan, detour);
 }
 
 [[gnu::noinline]] bool fall_back_to_detour(const FanOut& fan, const QueueMatch& direct) {
   const QueueMatch* const detour = find_queue(fan.wanted, detour_to(direct.name));
-  return detour != nullptr && take_detour(fan, *detour);
+  return detour != nullptr && offer_queue(fan, *detour);
 }
 
 bool offer_queues(const FanOut& fan, const MatchResult& wanted) {

@@ -34,9 +34,11 @@ bool repeats_own_import(const Options& options, const Account& account, const Me
   if (source.kind == ConnectionKind::sibling && !options.leaf.enabled) {
     return false;  // a hub sent it, which only the first shard knows
   }
+  // A route also brings what another server of a leaf cluster has mapped for its hub.
   return source.origin != 0 && source.hub_copy == HubCopy::none && length_of(source.path) == 2 &&
          !is_import_reply(publish.reply) && account.imports() != nullptr &&
-         account.imports()->imports_from(source.path->before->id, publish.subject);
+         account.imports()->imports_from(source.path->before->id, publish.subject) &&
+         !(source.kind == ConnectionKind::route && account.links().is_hub(source.origin));
 }
 
 bool has_only_groups_of_clients(const MatchResult& wanted) {

@@ -33,6 +33,7 @@ class SubjectMappings;
 InterestSide side_of(const Subscription& subscription);
 // Of a peer's subscription.
 ConnectionKind peer_kind_of(const Subscription& subscription);
+bool peer_reads_paths(const Subscription& subscription);
 // Of any kind, shadows included.
 bool is_of_closed_connection(const Subscription& subscription);
 
@@ -62,6 +63,8 @@ class PeerLinks {
   void on_mappings(const Account& account, const SubjectMappings& before) const;
   // Whether the permissions that a hub has given `account` exclude this subscription.
   bool hub_forbids(const Account* account, std::string_view subject, std::string_view queue) const;
+  // Whether this shard has joined that cluster as a leaf node.
+  bool is_hub(OriginNumber cluster) const;
 
   // All other shards hear how many clients of `account` this one has.
   void tell_connections(const Account& account) const;

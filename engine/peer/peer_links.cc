@@ -59,6 +59,10 @@ InterestSide side_of(const Subscription& subscription) {
 
 ConnectionKind peer_kind_of(const Subscription& subscription) { return subscription.peer->kind(); }
 
+bool peer_reads_paths(const Subscription& subscription) {
+  return subscription.peer->role.reads_paths;
+}
+
 bool is_of_closed_connection(const Subscription& subscription) {
   const Subscription& own =
       subscription.kind == SubscriptionKind::shadow ? *subscription.shadow->original : subscription;
@@ -116,6 +120,12 @@ bool PeerLinks::hub_forbids(const Account* account, std::string_view subject,
                             std::string_view queue) const {
   return std::ranges::any_of(links_, [&](const PeerLink* link) {
     return link->role.is_spoke && link->account == account && !link->is_permitted(subject, queue);
+  });
+}
+
+bool PeerLinks::is_hub(OriginNumber cluster) const {
+  return std::ranges::any_of(links_, [cluster](const PeerLink* link) {
+    return link->role.is_spoke && link->role.origin == cluster;
   });
 }
 

@@ -176,6 +176,16 @@ class Mappings(SiteCase):
                 {"stream_name": name, "config": {"deliver_subject": name, "ack_policy": "none"}}))
             self.count_copies(client, f"{name}.a", [worker], 1)
 
+    def test_every_server_of_a_cluster_gets_what_the_hub_returns_through_a_mapping(self):
+        if not (is_rubus(leaf_case.HUB) and is_rubus(leaf_case.LEAF)):
+            self.skipTest("nats-server passes on no path")
+        renaming = 'imports: [{stream: {account: A, subject: new}, to: old}]'
+        hub = self.hub(top=accounts(A=exports("stream", "new"), B=renaming)).start()
+        rules = imports("stream", "A", "new") + ", mappings: {old: new}"
+        nodes = self.house(hub, accounts(A=exports("stream", "new"), B=rules), "AB", 2)
+        for node in nodes:
+            self.count_copies(nodes[0].connect("A"), "new", [node.connect("B").sub("new")], 2)
+
     def test_imports_return_a_message_to_its_sender_under_the_mapped_name(self):
         if not (is_rubus(leaf_case.HUB) and is_rubus(leaf_case.LEAF)):
             self.skipTest("nats-server passes on no path")
@@ -273,6 +283,17 @@ class Groups(SiteCase):
                 for worker in workers:
                     worker.sync().take()
                 self.count_copies(publisher, "t.x", workers, 1)
+
+    def test_the_imports_of_two_leaf_clusters_serve_a_group_of_the_hub_once(self):
+        self.need_rubus_hub()
+        hub = self.hub(top=self.PLAIN).start()
+        worker = hub.connect("B").sub("t.x", "1", "crew").sync()
+        reader = hub.connect("B").sub("t.x").sync()
+        first, second = (self.house(hub, self.A_TO_B, "AB", 2, name) for name in ("one", "two"))
+        for node in (hub, *first, second[1]):
+            for subscriber, copies in ((reader, 2), (worker, 1)):
+                subscriber.sync().take()
+                self.count_copies(node.connect("A"), "t.x", [subscriber], copies)
 
     def test_a_hub_that_permits_one_group_still_reaches_it_through_the_leaf(self):
         self.need_rubus_hub()

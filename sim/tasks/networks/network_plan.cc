@@ -118,9 +118,8 @@ class NetworkWalk {
       if (is_strict_ && step.from_site.has_value()) {
         next.left.insert({*step.from_site, step.spot.account, sent_topic});
       }
-      // A leaf cluster or a service import also returns it for the hub's queue groups.
-      const bool lists_groups =
-          sites_[step.spot.site].nodes > 1 || rule.kind == Rule::Kind::service_import;
+      // A service import also returns it for the hub's queue groups.
+      const bool lists_groups = rule.kind == Rule::Kind::service_import;
       if (step.left.empty() && step.from_site == 0U && (is_strict_ || !lists_groups)) {
         next.at_hub = Spot{0, step.spot.account, sent_topic};
       }
@@ -177,7 +176,7 @@ NetworkPlan::NetworkPlan(std::uint64_t seed) {
   for (std::size_t at = 0; at < sites_.size(); ++at) {
     Site& site = sites_[at];
     site.first_node = nodes;
-    site.nodes = at < 2 && random.below(3) <= at ? 3 : 1;
+    site.nodes = random.below(3) <= std::min<std::size_t>(at, 1) ? 3 : 1;
     nodes += site.nodes;
     // Two houses whose files are copies of each other have one domain.
     site.domain = at == 0 ? "hub" : "house" + number_text(random.below(2));

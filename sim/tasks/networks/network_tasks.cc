@@ -31,6 +31,7 @@ class SiteClient {
   SiteClient(const SiteClient&) = delete;
   SiteClient& operator=(const SiteClient&) = delete;
 
+  const std::string& subject() const { return subject_; }
   void publish(const std::string& subject, const std::string& payload, bool has_reply = false) {
     connection_.publish(subject, has_reply ? subject_ : "", payload);
     connection_.flush();
@@ -341,6 +342,29 @@ void serve_mapped_groups(TaskWorld& world) {
   publish_and_count(owner, "jobs");
 }
 
+// Every leaf site imports A0 into A1. A subscriber of the hub gets a copy from each site, and a
+// group of the hub gets one from all of them.
+void return_to_a_group(TaskWorld& world) {
+  const NetworkPlan plan(world.stage().scenario.seed);
+  const NetworkPlan::Site& hub = plan.sites().front();
+  SiteClient worker(world, hub, "A1", "t0.x crew");
+  SiteClient reader(world, hub, "A1", one_in(world, 4) ? "t0.other" : "t0.>");
+  constexpr std::size_t messages = 20;
+  for (const NetworkPlan::Site& site : plan.sites()) {
+    SiteClient publisher(world, site, "A0", {});
+    world.wait(seconds(2));
+    for (std::size_t count = 0; count < messages; ++count) {
+      publisher.publish("t0.x", {});
+    }
+    world.wait(seconds(1));
+    const std::size_t jobs = worker.take().size();
+    require(jobs == messages, "a group of the hub got " + number_text(jobs) + " copies");
+    const std::size_t copies = reader.take().size();
+    require(copies == (reader.subject() == "t0.>" ? messages * (plan.sites().size() - 1) : 0),
+            "a subscriber of the hub got " + number_text(copies) + " copies");
+  }
+}
+
 // A server of the first leaf site stops without closing its connections.
 void map_beside_a_silent_server(TaskWorld& world) {
   const NetworkPlan plan(world.stage().scenario.seed);
@@ -426,6 +450,25 @@ void draw_network_with_mapping(Scenario& scenario) {
   };
 }
 
+void draw_network_with_returns(Scenario& scenario) {
+  draw_network(scenario);
+  scenario.configure_node = [configure = scenario.configure_node,
+                             hub_nodes = NetworkPlan(scenario.seed).sites().front().nodes](
+                                std::uint32_t node, Options& options) {
+    configure(node, options);
+    for (AccountOptions& account : options.accounts) {
+      account.service_imports.clear();
+      account.mappings.clear();
+      account.stream_imports.clear();
+      if (node >= hub_nodes && account.name == "A1") {
+        account.stream_imports.push_back({"A0", "t0.>", "", false});
+        options.leaf.remotes = {NetworkPlan::remote_for("A0", hub_nodes),
+                                NetworkPlan::remote_for("A1", hub_nodes)};
+      }
+    }
+  };
+}
+
 }  // namespace
 
 std::vector<Task> network_tasks() {
@@ -445,6 +488,10 @@ std::vector<Task> network_tasks() {
            .store_mib = 32,
            .has_random_faults = false,
            .configure = draw_network_with_mapping},
+          {.name = "networks/returning_groups",
+           .play = return_to_a_group,
+           .has_random_faults = false,
+           .configure = draw_network_with_returns},
           {.name = "networks/silent_server",
            .play = map_beside_a_silent_server,
            .has_random_faults = false,
