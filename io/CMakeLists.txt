@@ -134,6 +134,7 @@ add_library(rubus_io STATIC
   backup/restore_run.cc
   backup/retention.cc
   backup/save_order.cc
+  backup/spare_copies.cc
   backup/stream_history.cc
   backup/stream_restore.cc
   backup/stream_save.cc

@@ -35,9 +35,8 @@ class BackupRun {
     check_for_total_loss();
     apply_retention();  // a lowered retention makes space for this generation
     history_.emplace(client_, directory_);
-    const std::vector<Turn> order = surveyed_streams_in_order();
-    save_in_order(order, [](const std::string& /*name*/) { return Change::any; });
-    catch_up_with_moves(order);
+    save_in_order([](const std::string& /*name*/) { return Change::any; });
+    catch_up_with_moves();
     if (has_lost_a_stream_) {
       check_for_total_loss();
     }
@@ -134,8 +133,8 @@ class BackupRun {
   }
 
   // In a cycle, a stream is saved before one that feeds it, and is held until then (ADR 126).
-  void save_in_order(const std::vector<Turn>& order,
-                     const std::function<std::optional<Change>(const std::string&)>& change_of) {
+  void save_in_order(const std::function<std::optional<Change>(const std::string&)>& change_of) {
+    const std::vector<Turn> order = surveyed_streams_in_order();
     std::vector<Turn> held;
     for (std::size_t at = 0; at < order.size(); ++at) {
       const Turn& turn = order[at];
@@ -255,6 +254,9 @@ class BackupRun {
 
   // Which change shows that a message has moved to this stream from one that was saved later.
   std::optional<Change> change_to_check(const std::string& name) const {
+    if (!steps_.contains(name)) {
+      return Change::any;  // a new target
+    }
     if (generation_.find(name) == nullptr) {
       return std::nullopt;
     }
@@ -275,13 +277,52 @@ class BackupRun {
     return change;
   }
 
+  bool has_saved_stream(const std::function<bool(const StreamLinks&)>& test) const {
+    return std::ranges::any_of(generation_.streams, [&](const SavedStream& each) {
+      return test(account_.at(each.name)->links);
+    });
+  }
+
+  // A stream that was created during the run can hold messages that have left a saved one.
+  void survey_new_targets() {
+    const auto can_feed = [](const StreamLinks& each) {
+      return each.removes_consumed || !each.dead_letter_subjects.empty();
+    };
+    if (!is_reachable_ || !has_saved_stream(can_feed)) {
+      return;
+    }
+    try {
+      for (const ListedStream& stream : list_account_streams(client_)) {
+        if (!account_.contains(stream.name) && !settings_.skipped.contains(stream.name) &&
+            stream.name != backup_report_stream) {
+          client_.retry([&](int /*attempt*/) { survey_if_target(stream.name); });
+        }
+      }
+    } catch (const std::runtime_error& error) {
+      remark("backup", visible_text(std::string("a message that has moved to a new stream can be "
+                                                "missing: ") +
+                                    error.what()));
+      is_reachable_ = client_.is_reachable();
+    }
+  }
+
+  void survey_if_target(const std::string& name) {
+    const std::optional<StreamSurvey> found = survey_stream(client_, name);
+    const auto feeds = [&](const StreamLinks& each) { return moves_messages(each, found->links); };
+    if (found.has_value() && has_saved_stream(feeds)) {
+      account_[name] = found;
+      steps_.erase(name);  // of a deleted stream with this name
+    }
+  }
+
   // No order suits a cycle that was not held, a redrive, or a link that appeared during the run.
-  void catch_up_with_moves(const std::vector<Turn>& order) {
+  void catch_up_with_moves() {
     constexpr int rounds = 3;
     for (int round = 0; round < rounds; ++round) {
-      save_in_order(order, [this](const std::string& name) { return change_to_check(name); });
+      survey_new_targets();
+      save_in_order([this](const std::string& name) { return change_to_check(name); });
     }
-    for (const Turn& turn : order) {
+    for (const Turn& turn : surveyed_streams_in_order()) {
       if (change_to_check(turn.name).has_value()) {
         remark("backup", visible_text(turn.name) +
                              ": messages keep moving to it in a cycle of streams, and one that has "

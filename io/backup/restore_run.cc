@@ -10,6 +10,7 @@
 #include "io/backup/backup_error.h"
 #include "io/backup/origin_holds.h"
 #include "io/backup/replacement_check.h"
+#include "io/backup/spare_copies.h"
 #include "io/backup/stream_survey.h"
 #include "io/backup/transfer_progress.h"
 #include "io/client/client_command.h"
@@ -63,12 +64,14 @@ class RestoreRun {
     refuse_conflicts();
     find_damaged_archive();
     read_links();
+    find_feeders();
     warn_of_limits();
     hold_replaced_streams();
     try {
       remove_linked_streams();
       restore_all();
     } catch (const BackupError&) {
+      spare_copies_.report();
       origin_holds_.release_all();
       throw;
     }
@@ -214,21 +217,31 @@ class RestoreRun {
       try {
         verify_saved_stream(directory_.path_of(stream), stream, true);
       } catch (const std::runtime_error&) {
-        damaged_ = stream.name;  // reported when it is the stream's turn
+        spare_copies_.note_damaged_archive(stream.name);  // reported when it is the stream's turn
         return;
       }
     }
   }
 
-  void release_spare_copy(const std::string& name, const ReplacedStream& replaced) const {
-    if (damaged_.empty()) {
-      std::filesystem::remove_all(replaced.spare_folder());
-      return;
+  // The settings of the existing consumers say where messages have moved since the backup.
+  void find_feeders() {
+    for (const SavedStream& stream : streams_) {
+      if (choice_.overwrites && streams_.size() > 1 && exists(stream.name)) {
+        spare_copies_.expect(stream.name, current_links(stream.name));
+      }
     }
-    remark("restore",
-           visible_text(name + ": the previous stream stays in " +
-                        replaced.spare_folder().string() + ", because the archive of " + damaged_ +
-                        " is damaged and messages may have moved from there"));
+  }
+
+  std::optional<StreamLinks> current_links(const std::string& name) {
+    try {
+      return listed(name).is_offline
+                 ? std::nullopt
+                 : survey_stream(client_, name).transform([](const StreamSurvey& found) {
+                     return found.links;
+                   });
+    } catch (const std::runtime_error&) {
+      return std::nullopt;  // reported when it is the stream's turn
+    }
   }
 
   void read_links() {
@@ -383,7 +396,7 @@ class RestoreRun {
       restore_stream(client_, folder, stream, settings);
     } else {
       replaced->replace(folder, stream, settings);
-      release_spare_copy(stream.name, *replaced);
+      spare_copies_.on_replaced(stream.name, replaced->spare_folder());
     }
     examine_restored(stream, settings.last_sequence_min);
   }
@@ -417,7 +430,7 @@ class RestoreRun {
   std::map<std::string, ReplacedStream> replaced_;
   std::set<std::string> unused_;  // they exist, but never held a message
   std::set<std::string> unanswered_;
-  std::string damaged_;  // a stream whose archive is; empty if none is known
+  SpareCopies spare_copies_;
   OriginHolds origin_holds_{client_};
   bool is_reachable_ = true;
 };

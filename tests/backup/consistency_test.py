@@ -89,6 +89,26 @@ class Consistency(GenerationsCase):
         self.assertEqual(re.findall(r"(\w): saved", output), list("CBA"))
         self.assertEqual(self.payloads(self.restored(), *"ABC"), expected)
 
+    def test_targets_that_are_created_during_the_backup_are_saved_too(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        self.add_queue(client, "JOBS", "FAILED", 2)
+        self.add_stream(client, "QUEUE", retention="workqueue")
+        self.put(client, "QUEUE.a", "queued")
+        expected = self.payloads(client, "JOBS", "QUEUE")
+
+        def create_targets():
+            self.add_stream(client, "UNRELATED")
+            self.add_stream(client, "FAILED")
+            self.add_stream(client, "COPY", sources=[{"name": "QUEUE"}])
+            self.terminate_one(client, "JOBS")
+            self.ask(client, "STREAM.INFO.QUEUE", until=lambda a: a["state"]["messages"] == 0)
+        actions = [create_targets]
+        self.run_between("backup", node, "SNAPSHOT", lambda: actions and actions.pop()())
+        client = self.restored()
+        self.assertEqual(self.names(client), ["COPY", "FAILED", "JOBS", "QUEUE"])
+        self.assertEqual(self.payloads(client, *self.names(client)), expected)
+
     def add_retry_loop(self, client):
         self.add_queue(client, "JOBS", "RETRY", 12)
         self.add_stream(client, "RETRY", retention="workqueue")
@@ -181,6 +201,29 @@ class Consistency(GenerationsCase):
         spare, = self.folder.glob("replaced-FAILED-*")
         self.assertIn(f"stays in {spare}, because the archive of JOBS is damaged", output)
         self.assertEqual(json.loads((spare / "backup.json").read_text())["state"]["messages"], 1)
+
+    def test_a_refused_stream_keeps_the_spare_copies_of_its_targets_alone(self):
+        node, = self.servers(rubus())
+        client = node.connect()
+        for name in ("FAILED", "UNRELATED"):
+            self.add_stream(client, name)
+        self.add_queue(client, "RETRY", "FAILED")
+        self.add_queue(client, "JOBS", "RETRY")
+        self.run_tool("backup", node)
+        self.put(client, "JOBS.a", "new")
+        for name in ("JOBS", "RETRY"):
+            self.terminate_one(client, name)
+        config = self.must(client, "STREAM.INFO.JOBS")["config"]
+        self.must(client, "STREAM.UPDATE.JOBS", config | {"subjects": ["moved"]})
+        self.add_stream(client, "OTHER", subjects=config["subjects"])
+        output = self.run_tool("restore", node, "--overwrite", status=1)
+        failed, retry = sorted(self.folder.glob("replaced-*"))
+        for spare in (failed, retry):
+            self.assertIn(f"stays in {spare}, because JOBS was not replaced", output)
+        self.assertEqual(json.loads((failed / "backup.json").read_text())["state"]["messages"], 1)
+        self.must(client, "STREAM.DELETE.OTHER")
+        self.run_tool("restore", node, "--overwrite")
+        self.assertEqual(sorted(self.folder.glob("replaced-*")), [failed, retry])
 
     def test_the_first_stream_is_held_and_redrives_wait_during_a_restore(self):
         node, client = self.with_a_saved_job()

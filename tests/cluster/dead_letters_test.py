@@ -259,6 +259,18 @@ class Sequences(LetterCase):
         self.client.pub(stale.reply, "+ACK")
         self.assertEqual(self.info()["num_ack_pending"], 1)
 
+    def test_a_restored_copy_behind_a_blocked_key_outlives_its_original(self):
+        self.consumer(dead_letter="d.x", order_by="subject")
+        self.store("a1", "a2", "b1")
+        self.answer(self.expect("a1", "b1")["b1"], "+TERM")
+        self.moved(1)
+        self.rubus("redrive", "D")
+        self.back_up()
+        self.restore()
+        self.ask(self.client, "STREAM.MSG.DELETE.S", '{"seq":3}')
+        self.assertEqual(self.expect("b1")["b1"].headers,
+                         b"NATS/1.0\r\nRubus-Redriven-Sequence: 3\r\n\r\n")
+
     def test_a_redrive_waits_for_a_backup(self):
         self.consumer(dead_letter="d.x")
         self.terminate("a1")

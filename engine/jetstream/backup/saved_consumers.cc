@@ -129,14 +129,20 @@ std::optional<ApiError> check_copies(const JetStreamContext& context, const Stre
   return std::nullopt;
 }
 
-// The stream itself delivers a message again if the saved position ends before it.
-void add_copies(const Stream& stream, ConsumerHost& consumer,
+// The stream delivers an original again if the saved position ends before it, unless a limit
+// removes it first. So its copy stays too, under a new sequence, which a mirror cannot give.
+void add_copies(StreamHost& host, ConsumerHost& consumer,
                 const std::vector<RedrivenMessage>& copies) {
+  const Stream& stream = host.stream();
   const Consumer& state = consumer.state();
-  for (const auto& [sequence, bytes] : copies) {
-    if (!state.find_pending(sequence).has_value() &&
-        (sequence < state.unread().first() || !stream.messages().has(sequence))) {
-      consumer.redrive(sequence, bytes);
+  for (const RedrivenMessage& copy : copies) {
+    if (!state.find_pending(copy.sequence).has_value() &&
+        (copy.sequence < state.unread().first() || !stream.messages().has(copy.sequence))) {
+      consumer.redrive(copy.sequence, copy.bytes);
+    } else if (!stream.config().mirror.has_value()) {
+      const std::uint64_t sequence = stream.last_sequence() + 1;
+      host.writer().skip_to(sequence + 1);
+      consumer.redrive(sequence, renumbered_bytes(copy));
     }
   }
 }
@@ -211,7 +217,7 @@ std::optional<ApiError> add_saved_consumer(ApiCall& call, StreamHost& host,
   host.writer().restore_consumer(entry);
   host.consumers().sync();
   resume_nak_delays(host, host.find_consumer(number)->state(), entry.position, context.step.wall);
-  add_copies(host.stream(), *host.find_consumer(number), *copies);
+  add_copies(host, *host.find_consumer(number), *copies);
   host.log().charge_consumer(host.find_consumer(number)->count_memory());
   return std::nullopt;
 }
