@@ -2,6 +2,7 @@
 // acknowledged. They stay in a work queue or interest stream, unless they leave.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -125,9 +126,11 @@ class DeadLetters {
   std::size_t staying() const { return size() - set_aside_; }
   // What a consumer with a target has yet to move.
   std::uint64_t waiting() const { return size() + pending_leaving(); }
-  // The first that is not leaving. Visits the leaving ones.
-  std::optional<std::uint64_t> first_staying() const {
-    for (auto at = entries_.begin(); size() > set_aside_ && at != entries_.end(); ++at) {
+  // The first that is not leaving. Successive calls pass each leaving one once.
+  std::optional<std::uint64_t> first_staying() {
+    for (auto at = entries_.lower_bound(staying_from_); staying() > 0 && at != entries_.end();
+         ++at) {
+      staying_from_ = at->first;
       if (!leaving_.contains(at->first)) {
         return at->first;
       }
@@ -137,6 +140,7 @@ class DeadLetters {
 
   void add(const PendingMessage& message) {
     entries_[message.sequence] = {message.consumer_sequence, message.deliveries};
+    staying_from_ = std::min(staying_from_, message.sequence);
     changes_.record(row_bytes(), [&message](std::string& rows) { write_row(rows, message); });
   }
   // For one that was added and is not set aside yet.
@@ -183,6 +187,7 @@ class DeadLetters {
         return false;
       } else {
         entries_[sequence] = entry;
+        staying_from_ = 0;
       }
     }
     return !reader.failed();
@@ -204,7 +209,8 @@ class DeadLetters {
   }
 
   SortedMap<std::uint64_t, Entry> entries_;
-  std::size_t set_aside_ = 0;  // how many of them are leaving
+  std::size_t set_aside_ = 0;       // how many of them are leaving
+  std::uint64_t staying_from_ = 0;  // all before it are leaving
   LeavingMessages leaving_;
   ChangeRecorder changes_;
 };

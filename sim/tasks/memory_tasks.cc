@@ -250,6 +250,84 @@ void fail_all_deliveries(TaskWorld& world) {
                    [&] { return number_in(world.api("STREAM.INFO.D"), "messages") == delivered; });
 }
 
+// Failures fill the consumers' memory before they get a target. It drains them, unless they have
+// no hops left.
+void drain_earlier_failures(TaskWorld& world) {
+  constexpr std::uint64_t messages = 10'000;
+  constexpr std::uint64_t consumers = 24;
+  const bool are_spent = world.stage().scenario.seed % 4 < 2;
+  const std::string headers = are_spent ? "NATS/1.0\r\nRubus-Dead-Letter-Hops: 8\r\n\r\n" : "";
+  world.create_stream("A");
+  world.create_stream("D", R"(,"duplicate_window":100000000,"max_msgs":1)");
+  for (std::uint64_t count = 1; count <= messages; ++count) {
+    world.send({"A.x", {}, headers, {}});
+    world.wait(milliseconds(count % 100 == 0 ? 10 : 0));
+  }
+  const std::string settings =
+      R"("ack_policy":"explicit","max_ack_pending":-1,"ack_wait":1000000000,"max_deliver":1)";
+  world.subscribe("pull");
+  for (std::uint64_t number = 0; number < consumers; ++number) {
+    add_consumer(world, number_text(number), settings);
+  }
+  std::uint64_t failures = 0;
+  for (std::uint64_t turn = 0; turn < 2 * consumers; ++turn) {
+    world.send({"$JS.API.CONSUMER.MSG.NEXT.A." + number_text(turn % consumers),
+                "pull",
+                {},
+                R"({"expires":2000000000,"batch":)" + number_text(messages) + "}"});
+    world.wait(seconds(4));
+    for (const Frame& frame : world.take_received()) {
+      failures += frame.reply.empty() ? 0U : 1U;
+    }
+  }
+  require(failures < consumers * messages, "the failures do not fill the memory");
+  for (std::uint64_t number = 0; number < consumers; ++number) {
+    const std::string info = world.api("CONSUMER.INFO.A." + number_text(number));
+    if (number_in(info, "num_pending") + 100 < messages) {
+      add_consumer(world, number_text(number),
+                   settings + R"(,"metadata":{"rubus.dead_letter":"D.x"})");
+    } else {
+      failures -= messages - number_in(info, "num_pending");
+    }
+  }
+  world.wait(seconds(30));
+  require_within_budget(world);
+  require(world.publish({{"A.x", 8}}).stored == 1, "earlier failures stop a publisher");
+  world.eventually(seconds(300), "the earlier failures do not move", [&] {
+    return number_in(world.api("STREAM.INFO.D"), "last_seq") == (are_spent ? 0 : failures);
+  });
+}
+
+// The only survivor of a memory stream lacks a job that has failed, and gives the next its
+// sequence.
+void fail_under_a_lost_sequence(TaskWorld& world) {
+  world.create_stream("A", R"(,"storage":"memory")");
+  world.create_stream("D");
+  add_consumer(world, "C", R"("ack_policy":"explicit","metadata":{"rubus.dead_letter":"D.x"})");
+  move_leader(world, "A", 0);
+  wait_for_replicas(world, "A");
+  const auto fail_a_job = [&world](std::uint64_t letters) {
+    world.eventually(seconds(15), "a job is not stored", [&world] {
+      return world.publish({{"A.job", 8}}).stored == 1;
+    });
+    require(number_in(world.api("STREAM.INFO.A"), "last_seq") == 1, "the survivor lost nothing");
+    world.request(world.request("$JS.API.CONSUMER.MSG.NEXT.A.C", "1").reply, "+TERM");
+    world.eventually(seconds(10), "a dead letter is lost",
+                     [&] { return number_in(world.api("STREAM.INFO.D"), "messages") == letters; });
+  };
+  world.inject({FaultKind::partition, {2}, {}, 20'000'000, 0});
+  const Instant healed = world.now() + seconds(20);
+  world.wait(seconds(8));
+  fail_a_job(1);
+  world.wait(healed - milliseconds(10) - world.now());
+  for (const std::uint32_t other : {0U, 1U}) {
+    world.nodes()[other].end(false);
+    world.nodes()[other].start_later(0);
+  }
+  world.wait(seconds(10));
+  fail_a_job(2);
+}
+
 void create_consumers_until_refused(TaskWorld& world) {
   world.create_stream("A", one_per_subject);
   const SubjectOf key = long_subjects("A", 5000);
@@ -480,6 +558,8 @@ std::vector<Task> memory_tasks() {
       {.name = "memory/waiting_copies", .play = keep_copies_waiting, .nodes = {1, 3}},
       {.name = "memory/unacknowledged", .play = leave_messages_unacknowledged, .nodes = {1, 3}},
       {.name = "memory/failed_deliveries", .play = fail_all_deliveries, .nodes = {1, 3}},
+      {.name = "memory/earlier_failures", .play = drain_earlier_failures, .nodes = {1, 3}},
+      {.name = "memory/lost_sequence", .play = fail_under_a_lost_sequence, .nodes = {3}},
       {.name = "memory/many_consumers", .play = create_consumers_until_refused, .nodes = {1, 3}},
       {.name = "memory/estimates", .play = compare_estimates, .nodes = {1, 3}, .memory_mib = 256},
       {.name = "memory/configurations", .play = create_streams_until_refused, .nodes = {3}},

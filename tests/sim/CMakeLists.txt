@@ -85,7 +85,7 @@ rubus_task_test(deposed_leader leaders/deposed 7..30)
 foreach(task sensors full_bucket full_follower old_keys dead_letters watchers waiting_copies
              unacknowledged many_consumers configurations ttls mqtt_sessions lowered_limit
              estimates absent_replica fair_to_small_users fair_to_live_devices busy_ring
-             busy_bucket thin_survivor)
+             busy_bucket thin_survivor lost_sequence)
   rubus_task_test(memory_${task} memory/${task} 1..2)
 endforeach()
 

@@ -169,6 +169,21 @@ bool waits_for_start(ApiCall& call, StreamHost& home, const ConsumerConfig& conf
   return true;
 }
 
+// A first target takes a reserve for each pending message. It also drains the earlier failures,
+// which may be what fills the memory, so those outweigh the few bytes of the setting.
+std::uint64_t memory_added_by(const ConsumerConfig& wanted, const ConsumerConfig& now,
+                              const Consumer& consumer) {
+  constexpr std::uint64_t setting_bytes_max = 1024;
+  const std::uint64_t bytes = consumer_config_bytes(wanted);
+  const std::uint64_t added = bytes - std::min(bytes, consumer_config_bytes(now));
+  if (!now.settings.dead_letter.empty() || wanted.settings.dead_letter.empty()) {
+    return added;
+  }
+  const std::uint64_t drained = consumer.dead_letters().size() * DeadLetters::bytes_each;
+  return added - std::min({added, drained, setting_bytes_max}) +
+         consumer.pending().size() * LeavingMessages::bytes_each;
+}
+
 void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest& request) {
   ConsumerConfig& wanted = request.config;
   const auto scaled = scaled_with(host.state().config(), home.stream().config());
@@ -185,16 +200,12 @@ void change(ApiCall& call, StreamHost& home, ConsumerHost& host, ConsumerRequest
       waits_for_start(call, home, wanted)) {
     return;
   }
-  const std::uint64_t bytes = consumer_config_bytes(wanted);
-  const bool gains_target =
-      now.settings.dead_letter.empty() && !wanted.settings.dead_letter.empty();
-  const std::uint64_t added =
-      bytes - std::min(bytes, consumer_config_bytes(now)) +
-      (gains_target ? host.state().pending().size() * LeavingMessages::bytes_each : 0);
+  const std::uint64_t added = memory_added_by(wanted, now, host.state());
   if (added > 0 && call.refuses(check_consumer_memory(call, home, added))) {
     return;
   }
   home.log().charge_consumer(added);
+  log_changed_settings(call.context, home, host.state().name(), now.settings, wanted.settings);
   if (now.is_sourcing) {
     host.reset(first_unacknowledged(host.state()));
   }
@@ -269,6 +280,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
       call.refuses(check_work_queue_rules(*home, name, config))) {
     return;
   }
+  log_changed_settings(call.context, *home, name, {}, config.settings);
   ConsumerHost& host = home->consumers().add(std::move(name), std::move(request.config));
   home->log().charge_consumer(host.count_memory());
   host.skip_to_start_sequence();

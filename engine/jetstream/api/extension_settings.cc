@@ -249,15 +249,19 @@ std::optional<ApiError> resolve_settings(JetStreamContext& context, const Stream
     config.settings.*setting.value = obstacle.empty() ? value : "";
   }
   log_unknown(context, owner, config.metadata, {dead_letter_key, order_by_key});
+  return std::nullopt;
+}
+
+void log_changed_settings(JetStreamContext& context, const StreamHost& home, std::string_view name,
+                          const ConsumerSettings& before, const ConsumerSettings& after) {
   for (const ConsumerSetting& setting : consumer_setting_table) {
-    if (const std::string& value = config.settings.*setting.value; value != before.*setting.value) {
+    if (const std::string& value = after.*setting.value; value != before.*setting.value) {
       context.step.log(value.empty() ? LogLevel::warning : LogLevel::info,
-                       "JetStream " + owner + (value.empty() ? " loses " : " gets ") +
-                           std::string(setting.key) + " " +
+                       "JetStream " + consumer_label(home, name) +
+                           (value.empty() ? " loses " : " gets ") + std::string(setting.key) + " " +
                            in_quotes(value.empty() ? before.*setting.value : value));
     }
   }
-  return std::nullopt;
 }
 
 std::optional<ApiError> resolve_restored_settings(JetStreamContext& context, const StreamHost& home,
@@ -272,6 +276,7 @@ std::optional<ApiError> resolve_restored_settings(JetStreamContext& context, con
                      "JetStream " + consumer_label(home, name) +
                          " is restored without its settings: " + error->description);
   }
+  log_changed_settings(context, home, name, {}, config.settings);
   return std::nullopt;
 }
 

@@ -22,6 +22,9 @@ std::optional<ApiError> resolve_settings(JetStreamContext& context, std::string_
 std::optional<ApiError> resolve_settings(JetStreamContext& context, const StreamHost& home,
                                          std::string_view name, const ConsumerConfig* current,
                                          ConsumerConfig& config);
+// For a change that nothing can refuse any more.
+void log_changed_settings(JetStreamContext& context, const StreamHost& home, std::string_view name,
+                          const ConsumerSettings& before, const ConsumerSettings& after);
 // A restore keeps a consumer whose settings are refused, without them, and logs why. It fails
 // only if the refusal will pass.
 std::optional<ApiError> resolve_restored_settings(JetStreamContext& context, const StreamHost& home,

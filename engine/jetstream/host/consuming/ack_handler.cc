@@ -22,15 +22,19 @@ std::optional<WallTime> acknowledged_time(const AckSubject& subject) {
              : std::nullopt;
 }
 
+// Charges the bytes if they fit.
+bool admit_consumer_state(StreamReplica& home, std::uint64_t bytes) {
+  if (!home.log().admits_consumer_state(bytes)) {
+    return false;
+  }
+  home.log().charge_consumer(bytes);
+  return true;
+}
+
 // The delivery has reserved the memory of a dead letter, but not that of its reason.
 std::string_view admitted_detail(StreamReplica& home, std::string_view detail) {
   detail = detail.substr(0, LeavingMessages::detail_size_max);
-  const std::uint64_t bytes = 4 * detail.size();
-  if (bytes == 0 || !home.log().admits_consumer_state(bytes)) {
-    return {};
-  }
-  home.log().charge_consumer(bytes);
-  return detail;
+  return !detail.empty() && admit_consumer_state(home, 4 * detail.size()) ? detail : "";
 }
 
 // Another worker may hold the message by now. A NAK would take it away, and free its key.
@@ -285,13 +289,15 @@ void AckHandler::set_leaving_messages_aside() {
   }
 }
 
-// They reached max_deliver while there was no destination. A few at a time bound the memory.
+// They reached max_deliver while there was no destination. A few at a time bound the memory, but
+// those without hops remain, so each further one has to be admitted.
 void AckHandler::move_earlier_dead_letters() {
   constexpr std::size_t leaving_max = 64;
   while (!consumer_.dead_letters().empty() && consumer_.leaving().movable() < leaving_max &&
          may_set_aside()) {
     const std::optional<std::uint64_t> sequence = consumer_.dead_letters().first_staying();
-    if (!sequence.has_value()) {
+    if (!sequence.has_value() || (consumer_.leaving().all().size() >= leaving_max &&
+                                  !admit_consumer_state(home_, LeavingMessages::bytes_each))) {
       return;
     }
     record({ConsumerEvent::Kind::set_aside, *sequence});

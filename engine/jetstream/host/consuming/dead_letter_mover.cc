@@ -187,7 +187,9 @@ void DeadLetterMover::send(std::uint64_t sequence, Letter& letter, const Message
   const LeavingMessages::Entry& entry = consumer_.leaving().all().find(sequence)->second;
   const std::string identity = number_text(sequence) + "." + number_text(letter.number);
   // A restored consumer keeps its creation time and counts from 1 again. Its stream is a new one.
-  const std::string incarnation = stream_identity_text(home_.stream().created());
+  // A stream that has lost messages uses their sequences again, at other times.
+  const std::string incarnation = stream_identity_text(home_.stream().created()) + "." +
+                                  number_text(static_cast<std::uint64_t>(message.time.nanoseconds));
   const std::string id = own + "." + incarnation + "." + consumer_.name() + "." +
                          number_text(static_cast<std::uint64_t>(consumer_.created().nanoseconds)) +
                          "." + identity;
