@@ -179,17 +179,18 @@ if(RUBUS_PROFILE)
     target_link_options(rubus_base INTERFACE -fprofile-arcs)
   elseif(RUBUS_PROFILE STREQUAL "use")
     # Code that the training does not reach is optimised as usual.
-    set(profile_flags -flto -fprofile-use -fprofile-partial-training -Wno-missing-profile
+    set(profile_flags -fprofile-use -fprofile-partial-training -Wno-missing-profile
                       -fno-profile-values -fno-vpt -fno-profile-reorder-functions)
-    # At link time, GCC 12 warns about branches of std::string that cannot be taken.
-    target_link_options(rubus_base INTERFACE -flto=auto --param=hot-bb-count-ws-permille=999
-                        -Wno-stringop-overread)
+    target_link_options(rubus_base INTERFACE --param=hot-bb-count-ws-permille=999)
   else()
     message(FATAL_ERROR "RUBUS_PROFILE is 'generate' or 'use', not '${RUBUS_PROFILE}'")
   endif()
+  # In both passes: -flto changes the early inlining, and with it the branches that GCC counts.
   foreach(target IN LISTS profiled_targets)
-    target_compile_options(${target} PRIVATE ${profile_flags})
+    target_compile_options(${target} PRIVATE -flto ${profile_flags})
   endforeach()
+  # At link time, GCC warns about branches of std::string that cannot be taken.
+  target_link_options(rubus_base INTERFACE -flto=auto -Wno-stringop-overread)
 endif()
 
 # ---- unity build --------------------------------------------------------------------------------
