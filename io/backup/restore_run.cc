@@ -64,9 +64,9 @@ class RestoreRun {
     refuse_conflicts();
     find_damaged_archive();
     read_links();
-    find_feeders();
     warn_of_limits();
     hold_replaced_streams();
+    find_feeders();
     try {
       remove_linked_streams();
       restore_all();

@@ -130,7 +130,7 @@ std::optional<ApiError> check_copies(const JetStreamContext& context, const Stre
 }
 
 // The stream delivers an original again if the saved position ends before it, unless a limit
-// removes it first. So its copy stays too, under a new sequence, which a mirror cannot give.
+// removes it first. So its copy stays too, under a new sequence, if the stream can give one.
 void add_copies(StreamHost& host, ConsumerHost& consumer,
                 const std::vector<RedrivenMessage>& copies) {
   const Stream& stream = host.stream();
@@ -139,7 +139,7 @@ void add_copies(StreamHost& host, ConsumerHost& consumer,
     if (!state.find_pending(copy.sequence).has_value() &&
         (copy.sequence < state.unread().first() || !stream.messages().has(copy.sequence))) {
       consumer.redrive(copy.sequence, copy.bytes);
-    } else if (!stream.config().mirror.has_value()) {
+    } else if (!stream.config().mirror.has_value() && !stream.config().is_sealed) {
       const std::uint64_t sequence = stream.last_sequence() + 1;
       host.writer().skip_to(sequence + 1);
       consumer.redrive(sequence, renumbered_bytes(copy));
