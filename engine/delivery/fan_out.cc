@@ -1,6 +1,5 @@
 // Delivery: one message, to clients, over links, to services.
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "engine/accounts/account_imports.h"
@@ -8,6 +7,7 @@
 #include "engine/client/client_session.h"
 #include "engine/delivery.h"
 #include "engine/delivery/between_servers.h"
+#include "engine/delivery/cluster_choice.h"
 #include "engine/delivery/denied_address.h"
 #include "engine/delivery/hub_groups.h"
 #include "engine/delivery/imported_origin.h"
@@ -265,26 +265,15 @@ void send_to_member(const FanOut& fan, const QueueMatch& queue, Subscription& re
   fan.step.reached.mark(Reached::queue_served_remotely);
 }
 
-// A publisher's messages stay in order only if they all go to the same server of a leaf cluster.
-// That is the one behind the oldest leaf connection, or else behind the oldest route that works.
-// A detour goes there too, so that the cluster returns one copy for the group and for all others.
-// This server's own import comes first: another leaf server would not return the message to a hub
-// that drops paths.
 [[gnu::noinline]] bool offer_to_cluster(const FanOut& fan, const QueueMatch& queue) {
-  const auto rank = [](const PeerLink& link) {
-    return std::tuple(link.kind() != ConnectionKind::leaf, link.role.is_paused_route(),
-                      link.number().value);
-  };
-  const auto imported = std::ranges::min_element(queue.imported, {}, [&](const Subscription* each) {
-    return rank(*each->shadow->original->peer);
-  });
+  const auto imported = std::ranges::min_element(queue.imported, {}, cluster_rank_of);
   if (offer_one(fan, queue.imported, static_cast<std::size_t>(imported - queue.imported.begin()))) {
     return true;
   }
   Subscription* best = nullptr;
   for (Subscription* remote : queue.remotes) {
     if (rank_of(fan.source, fan.publish, *remote) != MemberRank::none &&
-        (best == nullptr || rank(*remote->peer) < rank(*best->peer))) {
+        (best == nullptr || cluster_rank_of(remote) < cluster_rank_of(best))) {
       best = remote;
     }
   }
@@ -339,7 +328,7 @@ bool offer_queue(const FanOut& fan, const QueueMatch& queue) {
     const std::size_t first = members <= 1 ? 0 : static_cast<std::size_t>(choice.below(members));
     return offer_one(fan, queue.members, first);
   }
-  if (members == 0 && (is_cluster_queue(queue.name) || is_detour_queue(queue.name))) [[unlikely]] {
+  if (members == 0 && is_cluster_queue(queue.name)) [[unlikely]] {
     return offer_to_cluster(fan, queue);
   }
   const std::uint64_t remote = weight_of(fan.source, fan.publish, queue, MemberRank::equal);
@@ -356,17 +345,28 @@ bool offer_queue(const FanOut& fan, const QueueMatch& queue) {
   return offer_last(fan, queue) || offer_paused(fan, queue);
 }
 
+// This server's own import comes first: another leaf server would not return the message to a hub
+// that drops paths.
+bool take_detour(const FanOut& fan, const QueueMatch& detour) {
+  const QueueMatch ways = ways_of_detour(
+      detour, fan.wanted, [&fan](std::string_view queue) { return is_due(fan, queue); });
+  const std::size_t own = ways.imported.size();
+  return (own > 0 && offer_one(fan, ways.imported,
+                               static_cast<std::size_t>(fan.step.queue_choice.below(own)))) ||
+         offer_queue(fan, ways);
+}
+
 // The last way to a group. A peer that knows no detours lists them beside the group itself.
 [[gnu::noinline]] bool offer_detour(const FanOut& fan, const QueueMatch& detour) {
   const QueueMatch* const direct = find_queue(fan.wanted, without_detour(detour.name));
   const bool has_other_way =
       direct != nullptr && (is_due(fan, direct->name) || !fan.source.peer->role.reads_paths);
-  return !has_other_way && offer_queue(fan, detour);
+  return !has_other_way && take_detour(fan, detour);
 }
 
 [[gnu::noinline]] bool fall_back_to_detour(const FanOut& fan, const QueueMatch& direct) {
   const QueueMatch* const detour = find_queue(fan.wanted, detour_to(direct.name));
-  return detour != nullptr && offer_queue(fan, *detour);
+  return detour != nullptr && take_detour(fan, *detour);
 }
 
 bool offer_queues(const FanOut& fan, const MatchResult& wanted) {

@@ -295,6 +295,16 @@ class Groups(SiteCase):
                 subscriber.sync().take()
                 self.count_copies(node.connect("A"), "t.x", [subscriber], copies)
 
+    def test_groups_of_one_name_behind_a_cluster_share_the_messages(self):
+        self.need_rubus_hub()
+        importer = imports("stream", "A", "t.>")
+        hub = self.hub(top=accounts(A="", B="", C="")).start()
+        workers = [hub.connect(account).sub("t.x", "1", "crew").sync() for account in "BC"]
+        self.house(hub, accounts(A=exports("stream", "t.>"), B=importer, C=importer), "ABC", 2)
+        publisher = hub.connect("A")
+        sp.wait_until(lambda: publisher.pub("t.x").sync()
+                      and all(len(each.sync().inbox) > 10 for each in workers), "both groups")
+
     def test_a_hub_that_permits_one_group_still_reaches_it_through_the_leaf(self):
         self.need_rubus_hub()
         limited = '{user: A, password: A, permissions: {subscribe: ["t.> crew", "$LDS.>"]}}'
