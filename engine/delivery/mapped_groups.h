@@ -44,9 +44,12 @@ inline bool follows_hub(const MessageSource& source, std::string_view sent,
   const auto is_here_or_at_hub = [&source](const Subscription* each) {
     return each->origin == 0 || each->origin == source.hub;
   };
+  const auto leads_back = [&source](const Subscription* each) { return each->peer == source.peer; };
+  const QueueMatch* const detour = find_queue(wanted, detour_to(queue.name));
   return is_group_of_clients(queue) && wants_subject(queue, sent) && queue.imported.empty() &&
          std::ranges::all_of(queue.remotes, is_here_or_at_hub) &&
-         find_queue(wanted, detour_to(queue.name)) == nullptr;
+         (detour == nullptr ||
+          (detour->imported.empty() && std::ranges::all_of(detour->remotes, leads_back)));
 }
 
 // `wanted` matches the new subject. The server of a leaf cluster that runs the mappings serves

@@ -258,6 +258,17 @@ class Groups(SiteCase):
         reader.sync().take()
         self.count_copies(publisher, "t.a", [reader], 1)
 
+    def test_a_mapping_follows_the_hub_although_a_detour_leads_back_there(self):
+        self.need_rubus_hub()
+        hub = self.hub(top=self.A_TO_B).start()
+        rules = imports("stream", "B", "t.b") + ', mappings: {"t.a": "t.b"}'
+        house = self.house(hub, accounts(A=rules, B=exports("stream", "t.b")), "AB", 2)
+        workers = [node.connect("A").sub("t.>", "1", "crew") for node in (hub, house[1])]
+        publisher = hub.connect("A")
+        wait_interest(workers[1], publisher)
+        wait_interest(workers[1], house[0].connect("A"))
+        self.count_copies(publisher, "t.a", workers, 1)
+
     def test_a_cycle_of_imports_takes_no_message_from_a_group(self):
         self.need_rubus_hub()
         hub = self.hub(top=self.A_TO_B).start()
