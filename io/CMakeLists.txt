@@ -81,9 +81,12 @@ add_library(rubus_io STATIC
   shard/recording_files.cc
   shard/shard_group.cc
   shard/shard_loop.cc
-  shard/shard_loop_perform.cc
-  shard/shard_loop_siblings.cc
-  shard/shard_loop_tls.cc
+  shard/next_batch.cc
+  shard/sibling_links.cc
+  shard/socket_reader.cc
+  shard/socket_table.cc
+  shard/socket_writer.cc
+  shard/tls_layer.cc
   shard/sibling_pipe.cc
   shard/refused_sockets.cc
   shard/step_times.cc

@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include <array>
+#include <boost/asio/ip/tcp.hpp>
 #include <cerrno>
 #include <utility>
 
-#include "io/shard/shard_loop.h"
 #include "io/shard/websocket_link.h"
 #include "io/socket/socket_address.h"
 #include "io/socket/tls_stream.h"
@@ -32,8 +32,8 @@ std::span<const iovec> first_bytes_of(std::span<const iovec> pieces, std::size_t
   return pieces;
 }
 
-TcpSocket::TcpSocket(ShardLoop& loop, Poller& poller, int descriptor, ConnectionId connection)
-    : loop_(loop), poller_(poller), descriptor_(descriptor), connection_(connection) {
+TcpSocket::TcpSocket(Observer& observer, Poller& poller, int descriptor, ConnectionId connection)
+    : observer_(observer), poller_(poller), descriptor_(descriptor), connection_(connection) {
   if (!poller_.add(descriptor_, wanted_events(), *this)) {
     ::close(std::exchange(descriptor_, -1));  // this connection is refused, nothing else
   }
@@ -50,12 +50,12 @@ void TcpSocket::on_events(std::uint32_t events) {
   constexpr std::uint32_t conditions = broken | EPOLLRDHUP | EPOLLPRI;
   has_condition_ = has_condition_ || (events & conditions) != 0;
   if ((events & (EPOLLOUT | broken)) != 0 && std::exchange(waiting_write_, false)) {
-    loop_.on_writable(*this);
+    observer_.on_writable(*this);
   }
   if ((events & (EPOLLIN | conditions)) != 0) {
     is_drained_ = false;
     if (std::exchange(waiting_read_, false)) {
-      loop_.on_readable(*this);
+      observer_.on_readable(*this);
     }
   }
 }

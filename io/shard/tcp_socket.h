@@ -27,7 +27,6 @@
 
 namespace rubus::io {
 
-class ShardLoop;
 class TlsContext;
 class TlsStream;
 class WebSocketLink;
@@ -55,13 +54,23 @@ std::span<const iovec> first_bytes_of(std::span<const iovec> pieces, std::size_t
 
 class TcpSocket final : Poller::Watcher {
  public:
+  class Observer {
+   public:
+    virtual void on_readable(TcpSocket& socket) = 0;
+    virtual void on_writable(TcpSocket& socket) = 0;
+
+   protected:
+    ~Observer() = default;
+  };
+
   // Takes over `descriptor`, which is non-blocking.
-  TcpSocket(ShardLoop& loop, Poller& poller, int descriptor, ConnectionId connection);
+  TcpSocket(Observer& observer, Poller& poller, int descriptor, ConnectionId connection);
   ~TcpSocket();
   TcpSocket(const TcpSocket&) = delete;
   TcpSocket& operator=(const TcpSocket&) = delete;
 
   ConnectionId connection() const { return connection_; }
+  bool is_client() const { return kind == ConnectionKind::client || kind == ConnectionKind::mqtt; }
 
   Transfer receive(char* place, std::size_t bytes_max);
   bool has_unread_bytes() const;
@@ -71,7 +80,7 @@ class TcpSocket final : Poller::Watcher {
   // How many of `wanted` bytes send() would offer to the kernel now.
   std::size_t sendable(std::size_t wanted) { return buffers_ ? buffers_->sendable(wanted) : 0; }
 
-  // Ask to be told (ShardLoop::on_readable, on_writable) once; asking twice is harmless.
+  // Ask to be told (Observer::on_readable, on_writable) once; asking twice is harmless.
   void wait_readable();
   void wait_writable();
   bool is_waiting_writable() const { return waiting_write_; }
@@ -122,7 +131,7 @@ class TcpSocket final : Poller::Watcher {
   void on_events(std::uint32_t events) override;
   std::uint32_t wanted_events() const;
 
-  ShardLoop& loop_;
+  Observer& observer_;
   Poller& poller_;
   int descriptor_;                        // -1 once closed
   std::optional<SocketBuffers> buffers_;  // while the socket is open
