@@ -271,7 +271,10 @@ struct Request {
 struct TimedRequest {
   Request request;
   GatewayTime sent_at = 0;
-  static auto fields(auto& v) { return std::tie(v.request, v.sent_at); }
+  std::uint64_t connect_wait_milliseconds = 0;  // of the oldest CONNECT that has no outcome yet
+  static auto fields(auto& v) {
+    return std::tie(v.request, v.sent_at, v.connect_wait_milliseconds);
+  }
 };
 
 // Without events it answers a heartbeat. With channel 0 it asks for one.

@@ -88,7 +88,8 @@ void MqttClient::connect() {
                with_length(std::string(settings_.will_padding, '0') + number_text(will.number));
   }
   const std::string session_expiry =
-      one_byte(0x11) + two_bytes(0) + two_bytes(settings_.is_persistent ? 3600 : 0);
+      one_byte(0x11) + two_bytes(0) +
+      two_bytes(settings_.is_persistent ? settings_.session_seconds : 0);
   const std::string receive_maximum = one_byte(0x21) + two_bytes(settings_.receive_maximum);
   send(mqtt_connect, with_length("MQTT") + one_byte(settings_.is_version_5 ? 5 : 4) +
                          one_byte(flags) + two_bytes(keep_alive_seconds) +

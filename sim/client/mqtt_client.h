@@ -29,9 +29,10 @@ struct MqttSettings {
   MqttMessage will = {};  // none if its topic is empty
   bool is_version_5 = false;
   std::uint32_t receive_maximum = 0xFFFF;
-  bool subscribes_again = false;  // on every connection, even of a persistent session
-  std::size_t will_padding = 0;   // zeros before the will's number
-  bool is_no_local = false;       // in version 5
+  bool subscribes_again = false;         // on every connection, even of a persistent session
+  std::size_t will_padding = 0;          // zeros before the will's number
+  bool is_no_local = false;              // in version 5
+  std::uint32_t session_seconds = 3600;  // likewise, if it is persistent
 };
 
 struct MqttEvents {

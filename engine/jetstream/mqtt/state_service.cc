@@ -238,7 +238,7 @@ void StateService::dispatch(std::string_view bytes) {
     const auto found = coordinators_.find(envelope.account);
     if (found != coordinators_.end() && found->second != nullptr &&
         found->second->leads(find_host(envelope.account))) {
-      found->second->on_request(*request, timed == nullptr ? 0 : timed->sent_at);
+      found->second->on_request(timed == nullptr ? TimedRequest{*request} : *timed);
     }
   } else if (const auto* const store = std::get_if<StoreRequest>(&envelope.content)) {
     if (is_serving_) {

@@ -173,6 +173,45 @@ void subscribe_and_ask(TaskWorld& world) {
   lamp.disconnect();
 }
 
+// A command waits for a device, which returns before its session expires. The coordinator cannot
+// act on its CONNECT until afterwards. Another device's session ends meanwhile.
+void return_just_in_time(TaskWorld& world) {
+  MqttSettings settings = valve_settings;
+  settings.session_seconds = 10;
+  MqttDevice valve(world, settings);
+  settings.id = "absent";
+  MqttDevice absent(world, settings);
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false, .is_version_5 = true});
+  valve.server = sensor.server = &world.nodes()[0];
+  for (MqttDevice* const device : {&valve, &absent}) {
+    device->subscribe();
+    device->disconnect();
+  }
+  world.wait(milliseconds(300));
+  sensor.send({"home/valve", 1, 1, false});
+  sensor.await_replies();
+  if (world.nodes().size() == 1) {
+    world.inject({FaultKind::hang, {0}, {}, 12'000'000, 0});
+    sensor.send({"home/other", 2, 1, true});
+  } else {
+    world.inject({FaultKind::crash, {1}, {}, 12'000'000, 0});
+    world.inject({FaultKind::crash, {2}, {}, 12'000'000, 0});
+  }
+  for (int tick = 0; tick < 200; ++tick) {
+    sensor.stay_connected();
+    if (tick > 60) {
+      valve.stay_connected();
+    }
+    world.wait(milliseconds(100));
+  }
+  require(valve.delivered == std::vector<std::uint64_t>{1},
+          "a device that is back loses a command");
+  const std::string sessions = world.api("MQTT.LIST.$MQTT_state");
+  require(mentions(sessions, "valve") && !mentions(sessions, "absent"), "a session never expires");
+  valve.disconnect();
+  sensor.disconnect();
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_sleeper_tasks() {
@@ -180,6 +219,7 @@ std::vector<Task> mqtt_sleeper_tasks() {
       {.name = "features/mqtt_brief_wake_up", .play = wake_briefly},
       {.name = "features/mqtt_expired_command", .play = oversleep},
       {.name = "features/mqtt_expired_in_election", .play = expire_after_an_election, .nodes = {3}},
+      {.name = "features/mqtt_timely_return", .play = return_just_in_time, .nodes = {3, 1}},
       {.name = "features/mqtt_hasty_reports", .play = report_without_waiting, .nodes = {3, 1}},
       {.name = "features/mqtt_hasty_overload", .play = report_too_often, .nodes = {3, 1}},
       {.name = "features/mqtt_hasty_clearing", .play = clear_a_command_at_once, .nodes = {3, 1}},

@@ -50,9 +50,11 @@ Duration Channel::age_of(GatewayTime time) const {
   return time == 0 || sent_at_ < time ? Duration() : length_of(sent_at_ - time) + silence();
 }
 
-void Channel::on_request(const Request& request, GatewayTime sent_at) {
-  follow_clock(sent_at);
-  sent_at_ = sent_at;
+void Channel::on_request(const TimedRequest& timed) {
+  const Request& request = timed.request;
+  follow_clock(timed.sent_at);
+  sent_at_ = timed.sent_at;
+  reported_connect_wait_ = std::min<std::uint64_t>(timed.connect_wait_milliseconds, UINT32_MAX);
   heard_at_ = log_.context.step.now;
   if (request.epoch == epoch_) {
     is_confirmed_ = true;

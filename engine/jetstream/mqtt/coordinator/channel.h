@@ -22,8 +22,12 @@ class Channel {
   std::uint64_t number() const { return number_; }
   Duration silence() const { return log_.context.step.now - heard_at_; }
 
-  // `sent_at` is 0 unless it was a TimedRequest.
-  void on_request(const Request& request, GatewayTime sent_at);
+  // The times are 0 if it was a plain Request.
+  void on_request(const TimedRequest& timed);
+  // At most this long has a CONNECT been waiting at the gateway.
+  std::uint64_t connect_wait_milliseconds() const {
+    return reported_connect_wait_ + static_cast<std::uint64_t>(silence().nanoseconds / 1'000'000);
+  }
   // A time from one of its commands; the present for 0.
   PublishTime translate(GatewayTime time) const;
   // At most the time since then. It compares no clocks of different servers, so a gateway that was
@@ -100,6 +104,7 @@ class Channel {
   bool has_asked_for_clock_ = false;
   std::optional<Instant> clock_zero_;  // when the gateway's clock read 0, plus the least delay
   GatewayTime sent_at_ = 0;            // of the last request
+  std::uint64_t reported_connect_wait_ = 0;  // likewise
   std::uint64_t batch_ = 0;
   Slice commands_;
   bool is_confirmed_ = false;

@@ -36,7 +36,8 @@ void Coordinator::note_contact(GatewayId gateway) {
   contacts_[gateway] = {0, log_.host.stream().messages().end(), log_.context.step.now};
 }
 
-void Coordinator::on_request(const Request& request, GatewayTime sent_at) {
+void Coordinator::on_request(const TimedRequest& timed) {
+  const Request& request = timed.request;
   const Channel* const known = find_channel(channels_, request.gateway);
   if (request.gateway == 0 || (known != nullptr && request.channel < known->number())) {
     return;
@@ -51,7 +52,7 @@ void Coordinator::on_request(const Request& request, GatewayTime sent_at) {
     broadcast_.on_opened(*channels_[request.gateway]);
   }
   note_contact(request.gateway);
-  channels_[request.gateway]->on_request(request, sent_at);
+  channels_[request.gateway]->on_request(timed);
 }
 
 void Coordinator::run() {

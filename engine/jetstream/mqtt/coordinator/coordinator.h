@@ -19,7 +19,7 @@ class Coordinator {
   // The other methods may be called only while this is true of the account's state stream.
   // It stays true during a leadership transfer.
   bool leads(const StreamHost* host) const;
-  void on_request(const Request& request, GatewayTime sent_at);
+  void on_request(const TimedRequest& timed);
   void run();
   bool remove_session(std::string_view client_id) { return remover_.remove(client_id); }
   Instant wake_at() const;

@@ -55,7 +55,7 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
     }
     disconnect(*session, {false, std::nullopt});  // its server is gone, and the client is back
   } else if (session != nullptr) {
-    settle(*session);
+    settle(*session, gate_.settled_until(gateway));
   }
   session = log_.table.find(request.client_id);
   const bool is_replaced = session != nullptr && request.clean_start;
@@ -148,7 +148,7 @@ void Lifecycle::disconnect(Session& session, const Disconnect& request,
   const std::uint32_t expiry = session.is_persistent ? request.expiry.value_or(session.expiry) : 0;
   log_.change(session, SessionDisconnected{log_.wall_milliseconds(), expiry, session.sent});
   session.offline_since = log_.context.step.now;
-  settle(session, will_time);
+  settle(session, log_.wall_milliseconds(), will_time);
 }
 
 // Clients that share a will topic do not suppress one another's wills.
@@ -199,11 +199,12 @@ void Lifecycle::correct_offline_time(Session& session) {
   }
 }
 
-void Lifecycle::settle(Session& session, const std::optional<PublishTime>& will_time) {
+void Lifecycle::settle(Session& session, std::uint64_t until,
+                       const std::optional<PublishTime>& will_time) {
   correct_offline_time(session);
   const auto is_due = [&] {
     const std::optional<std::uint64_t> deadline = session.deadline();
-    return deadline.has_value() && *deadline <= log_.wall_milliseconds();
+    return deadline.has_value() && *deadline <= until;
   };
   log_.context.step.work.charge(200);
   if (is_due()) {
@@ -265,10 +266,12 @@ void Lifecycle::correct_offline_times() {
 void Lifecycle::expire() {
   correct_offline_times();
   const SessionTable::Deadlines& deadlines = log_.table.deadlines();
-  while (!deadlines.empty() && deadlines.begin()->first <= log_.wall_milliseconds() &&
+  const std::uint64_t until = deadlines.empty() ? 0 : gate_.open_until();
+  while (!deadlines.empty() && deadlines.begin()->first <= until &&
          !log_.context.step.work.is_spent()) {
-    settle(*log_.table.find(deadlines.begin()->second));
+    settle(*log_.table.find(deadlines.begin()->second), until);
   }
+  gate_.run();
 }
 
 void Lifecycle::publish_wills() {
@@ -308,7 +311,7 @@ Instant Lifecycle::wake_at() const {
   // At most a minute from now, because the wall clock may be set.
   const std::uint64_t wall = log_.wall_milliseconds();
   const std::uint64_t due = std::clamp(log_.table.deadlines().begin()->first, wall, wall + 60'000);
-  return now + milliseconds(static_cast<std::int64_t>(due - wall));
+  return due == wall ? gate_.wake_at() : now + milliseconds(static_cast<std::int64_t>(due - wall));
 }
 
 }  // namespace rubus::mqtt_state

@@ -1,6 +1,7 @@
 // Lifecycle: connects, takes over, disconnects and expires sessions, and publishes their wills.
 #pragma once
 
+#include "engine/jetstream/mqtt/coordinator/expiry_gate.h"
 #include "engine/jetstream/mqtt/coordinator/publisher_times.h"
 #include "engine/jetstream/mqtt/coordinator/router.h"
 
@@ -38,7 +39,9 @@ class Lifecycle {
   bool has_clock_jumped() const;
   void correct_offline_times();
   bool evict(const Session& session, GatewayId successor, Duration waited);
-  void settle(Session& session, const std::optional<PublishTime>& will_time = std::nullopt);
+  // Passes its deadlines up to `until`, in wall-clock milliseconds.
+  void settle(Session& session, std::uint64_t until,
+              const std::optional<PublishTime>& will_time = std::nullopt);
   void fire_will(Session& session, const std::optional<PublishTime>& will_time = std::nullopt);
   bool is_overtaken(const StateMessage& will, const std::optional<PublishTime>& time,
                     std::uint64_t sequence) const;
@@ -48,6 +51,7 @@ class Lifecycle {
   Router& router_;
   const Channels& channels_;
   PublisherTimes publishers_{log_};
+  ExpiryGate gate_{log_, channels_};
   SlimDeque<Barrier> will_barriers_;  // for the first of SessionTable::fired_wills()
   // Wills that an earlier leader fired, and may have published.
   std::size_t inherited_wills_;

@@ -191,7 +191,7 @@ void Gateway::run() {
   if (context_.step.now >= batch_at()) {
     begin_batch();
   }
-  if (!is_idle() && !context_.uplink.run(context_.clock())) {
+  if (!is_idle() && !context_.uplink.run(context_.clock(), context_.longest_connect_wait())) {
     for (const auto& [number, link] : links_) {
       if (!link->is_connecting() && (link->needs_leader() || !may_degrade_)) {
         link->lose(StateResult::unavailable, "this server cannot reach the leader of $MQTT_state");

@@ -58,7 +58,8 @@ struct GatewayContext {
   const std::uint64_t token_base = random.next();
   Instant connects_begin_at = {};  // after a pause; the same for later ones, to keep their order
   SortedMap<std::pair<std::string_view, ConnectionNumber>, Link*> unopened = {};  // by client id
-  std::size_t listeners = 0;        // links that need every Live event
+  SortedMap<Instant, std::uint32_t> pending_connects = {};  // how many, by their arrival
+  std::size_t listeners = 0;                                // links that need every Live event
   bool may_miss_next_live = false;  // the coordinator has not agreed to send all of them
 
   // See ADR 87.
@@ -84,6 +85,9 @@ struct GatewayContext {
   // may give a retransmission another subject, so the one before mappings counts.
   std::uint64_t token_of(const StateMessage& message) const {
     return MessageToken::make(step.mqtt_workspace->subject, message.payload, token_base + serials);
+  }
+  Duration longest_connect_wait() const {
+    return pending_connects.empty() ? Duration() : step.now - pending_connects.begin()->first;
   }
   bool may_acknowledge_from_memory() const { return step.options->mqtt.acknowledge_from_memory; }
 

@@ -26,7 +26,15 @@ class PendingConnect {
       context.connects_begin_at = context.step.now + delay_after_pause;
     }
     begins_at_ = context.connects_begin_at;
+    ++context.pending_connects[arrived_at_];
   }
+  ~PendingConnect() {
+    if (--context_.pending_connects[arrived_at_] == 0) {
+      context_.pending_connects.erase(arrived_at_);
+    }
+  }
+  PendingConnect(const PendingConnect&) = delete;
+  PendingConnect& operator=(const PendingConnect&) = delete;
 
   Instant begins_at() const { return begins_at_; }
   Instant deadline() const { return deadline_; }
@@ -77,6 +85,7 @@ class PendingConnect {
 
   GatewayContext& context_;
   Connect request_;
+  const Instant arrived_at_ = context_.step.now;
   Instant begins_at_;
   Instant deadline_ = context_.step.now + timeout;
   std::optional<Instant> first_retry_at_;

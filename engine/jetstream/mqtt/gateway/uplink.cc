@@ -18,6 +18,7 @@ constexpr std::uint64_t acknowledge_bytes = std::uint64_t{256} << 10U;
 
 bool Uplink::on_frame(const Frame& frame) {
   if (frame.channel == 0) {
+    owes_acknowledgement_ = owes_acknowledgement_ || is_timed_;  // so an idle gateway answers too
     send_at_ = step_.now;
   }
   if (frame.channel != channel_) {
@@ -78,7 +79,7 @@ void Uplink::acknowledge() {
   send_at_ = step_.now;
 }
 
-bool Uplink::run(GatewayTime clock) {
+bool Uplink::run(GatewayTime clock, Duration connect_wait) {
   if (step_.now < send_at_) {
     return true;
   }
@@ -96,7 +97,8 @@ bool Uplink::run(GatewayTime clock) {
     batch_sent_at_ = step_.now;
   }
   acknowledged_ = received_;
-  bus_.send(address_, is_timed_ ? Envelope{account_.name(), TimedRequest{request, clock}}
+  const auto waited = static_cast<std::uint64_t>(connect_wait.nanoseconds / 1'000'000);
+  bus_.send(address_, is_timed_ ? Envelope{account_.name(), TimedRequest{request, clock, waited}}
                                 : Envelope{account_.name(), request});
   Duration interval = has_batch() || silence_ > Duration() ? retry_interval : heartbeat_interval;
   interval = is_open() ? interval : open_interval;

@@ -36,7 +36,7 @@ class Uplink {
   bool is_timed() const { return is_timed_; }
 
   // Sends what is due. Returns false once the coordinator has been silent for too long.
-  bool run(GatewayTime clock);
+  bool run(GatewayTime clock, Duration connect_wait);
   Instant wake_at() const { return send_at_; }
   // After a time in which run() was not called.
   void restart();

@@ -1,0 +1,61 @@
+#include "engine/jetstream/mqtt/coordinator/expiry_gate.h"
+
+#include <algorithm>
+
+namespace rubus::mqtt_state {
+
+namespace {
+
+constexpr Duration channels_open_within = seconds(1);  // of a new coordinator
+constexpr Duration expiry_probe_interval = milliseconds(50);
+constexpr Duration expiry_hold_max = seconds(60);
+
+}  // namespace
+
+std::uint64_t ExpiryGate::settled_until(GatewayId gateway) const {
+  const Channel* const channel = find_channel(channels_, gateway);
+  const std::uint64_t wall = log_.wall_milliseconds();
+  if (channel == nullptr || !log_.is_dated()) {
+    return wall;
+  }
+  return channel->is_confirmed() ? wall - std::min(wall, channel->connect_wait_milliseconds()) : 0;
+}
+
+std::uint64_t ExpiryGate::open_until() const {
+  const Instant now = log_.context.step.now;
+  std::uint64_t until = log_.wall_milliseconds();
+  if (!log_.is_dated() || now >= held_since_.value_or(now) + expiry_hold_max) {
+    return until;
+  }
+  for (const auto& [gateway, channel] : channels_) {
+    until = channel->is_reachable() ? std::min(until, settled_until(gateway)) : until;
+  }
+  return now < started_ + channels_open_within ? 0 : until;
+}
+
+bool ExpiryGate::is_next_deadline_held() const {
+  const SessionTable::Deadlines& deadlines = log_.table.deadlines();
+  return !deadlines.empty() && deadlines.begin()->first <= log_.wall_milliseconds() &&
+         deadlines.begin()->first > open_until();
+}
+
+void ExpiryGate::run() {
+  const Instant now = log_.context.step.now;
+  const SessionTable::Deadlines& deadlines = log_.table.deadlines();
+  if (deadlines.empty() || deadlines.begin()->first > log_.wall_milliseconds()) {
+    held_since_.reset();
+  } else if (now >= probe_at_ && is_next_deadline_held()) {
+    held_since_ = held_since_.value_or(now);
+    probe_at_ = now + expiry_probe_interval;
+    for (const auto& [gateway, channel] : channels_) {
+      channel->probe();
+    }
+  }
+}
+
+Instant ExpiryGate::wake_at() const {
+  const Instant now = log_.context.step.now;
+  return is_next_deadline_held() ? std::max(now, probe_at_) : now;
+}
+
+}  // namespace rubus::mqtt_state
