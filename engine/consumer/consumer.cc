@@ -380,11 +380,11 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
     case ConsumerEvent::Kind::searched:
       return unread_.start_at(std::max(unread_.next_sequence(), event.sequence + 1));
     case ConsumerEvent::Kind::handed_over:
-      std::string(event.text).swap(handover_);
-      break;
+      return std::string(event.text).swap(handover_);
+    case ConsumerEvent::Kind::endless_pulls:
+      return std::string(event.text).swap(endless_pulls_);
     case ConsumerEvent::Kind::keep_first_values:
-      unread_.keep_first_values(event.value != 0);
-      break;
+      return unread_.keep_first_values(event.value != 0);
     case ConsumerEvent::Kind::finished:
       return skip(event.sequence);
     case ConsumerEvent::Kind::replaced_value_sent:
@@ -404,7 +404,7 @@ std::uint64_t Consumer::delivery_bytes() const {
 
 std::uint64_t Consumer::memory_bytes() const {
   return delivery_bytes() + unread_.memory_bytes() + deferred_.memory_bytes() +
-         consumer_config_bytes(config_);
+         consumer_config_bytes(config_) + endless_pulls_.size();
 }
 
 bool Consumer::is_done_with(std::uint64_t sequence, SubjectNumber subject) const {
@@ -420,7 +420,7 @@ std::uint64_t Consumer::checkpoint_bytes() const {
   return 64 + unread_.first_round().size() * 4 +
          pending_.size() * PendingMessages::checkpoint_bytes_each +
          dead_.size() * DeadLetters::checkpoint_bytes_each + deferred_.checkpoint_bytes() +
-         leaving().checkpoint_bytes();
+         leaving().checkpoint_bytes() + endless_pulls_.size();
 }
 
 void Consumer::write(PackWriter& writer, bool has_tables) const {
@@ -438,11 +438,14 @@ void Consumer::write(PackWriter& writer, bool has_tables) const {
     writer.number(0);
     writer.number(0);
   }
-  const bool uses_settings = !deferred_.empty() || leaving().was_used();
-  unread_.write_count(writer, uses_settings);
-  if (uses_settings) {
+  const bool has_more = !deferred_.empty() || leaving().was_used() || !endless_pulls_.empty();
+  unread_.write_count(writer, has_more);
+  if (has_more) {
     deferred_.write(writer);
     leaving().write(writer);
+  }
+  if (!endless_pulls_.empty()) {
+    writer.text(endless_pulls_);
   }
 }
 
@@ -463,6 +466,7 @@ bool Consumer::read(PackReader& reader, Instant now, WallTime wall) {
     deferred_.read(reader);
     dead_.leaving().read(reader);
   }
+  endless_pulls_ = reader.is_done() ? std::string_view() : reader.text();
   for (const auto& [sequence, entry] : leaving().all()) {
     if (dead_.contains(sequence)) {
       dead_.set_aside(sequence, entry.is_terminated);

@@ -90,6 +90,8 @@ class Consumer {
   }
   // What a leader has left for its successor, until a leader serves again. Not in checkpoints.
   const std::string& handover() const { return handover_; }
+  // The text of the last ConsumerEvent::Kind::endless_pulls.
+  const std::string& endless_pulls() const { return endless_pulls_; }
   std::uint64_t memory_bytes() const;  // an estimate
   // False only if it tracks no message that only an earlier filter matched.
   bool tracks_unmatched() const;
@@ -189,6 +191,7 @@ class Consumer {
   DeadLetters dead_;
   KeyOrder* key_order_ = nullptr;
   std::string handover_;
+  std::string endless_pulls_;
 };
 
 // The ack floor for clients. After deliveries out of order it visits every pending message.

@@ -24,11 +24,12 @@ struct ConsumerEvent {
         11,  // `text` is the leader's pin and pace for its successor; empty: no longer valid
     keep_first_values = 12,  // `value` is 1 to begin and 0 to stop; see UnreadMessages::replaced()
     replaced_value_sent = 13,  // a delivery of one of those, or of a displaced message
-    finished = 14,    // corrupt on every replica, or acknowledged after a reset had passed it
-    reselected = 15,  // last_per_subject chooses its first values again, for a new filter
-    searched = 16,    // no unread message up to `sequence` matches; a new filter starts after it
+    finished = 14,       // corrupt on every replica, or acknowledged after a reset had passed it
+    reselected = 15,     // last_per_subject chooses its first values again, for a new filter
+    searched = 16,       // no unread message up to `sequence` matches; a new filter starts after it
+    endless_pulls = 17,  // `text` lists the inboxes of the pulls that never time out
   };
-  static constexpr Kind last_kind = Kind::searched;
+  static constexpr Kind last_kind = Kind::endless_pulls;
   // The `value` of a reset that skips all but the last stored message of each subject.
   static constexpr std::int64_t selects_last_per_subject = 1;
 
@@ -38,7 +39,8 @@ struct ConsumerEvent {
   std::string_view text = {};  // of `leaving`: the client's reason
 
   bool has_text() const {
-    return kind == Kind::leaving || kind == Kind::redriven || kind == Kind::handed_over;
+    return kind == Kind::leaving || kind == Kind::redriven || kind == Kind::handed_over ||
+           kind == Kind::endless_pulls;
   }
   bool needs_consumer_settings() const { return kind >= Kind::held_back; }
   bool needs_last_values() const {

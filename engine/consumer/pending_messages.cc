@@ -135,6 +135,37 @@ Instant PendingMessages::last_deadline() const {
 }
 
 // The limit is fixed, so that the order of redeliveries does not depend on a step's other work.
+bool PendingMessages::is_suspended(std::uint64_t sequence) const {
+  const auto ack = held_acks_.lower_bound(sequence);
+  return ack != held_acks_.end() && (ack->first == sequence || config_.has_cumulative_acks());
+}
+
+bool PendingMessages::resume_timeout(std::uint64_t sequence) {
+  const auto ack = held_acks_.find(sequence);
+  ensure(ack != held_acks_.end(), "only a suspended timeout resumes");
+  if (--ack->second > 0) {
+    return false;
+  }
+  held_acks_.erase(ack);
+  if (config_.has_cumulative_acks() && !empty() && first().sequence < sequence) {
+    on_configured();
+    return true;
+  }
+  const Entry* const entry = entries_.find(sequence);
+  if (entry == nullptr || entry->is_stopped) {
+    return false;
+  }
+  next_due_ = std::min(next_due_, deadline(*entry));
+  return true;
+}
+
+void PendingMessages::resume_all_timeouts() {
+  if (!held_acks_.empty()) {
+    held_acks_.clear();
+    on_configured();
+  }
+}
+
 void PendingMessages::collect_due(Instant now) {
   constexpr std::uint64_t scan_work_max = 16'384;
   constexpr std::uint64_t work_per_timeout = 7;
@@ -159,6 +190,9 @@ void PendingMessages::collect_due(Instant now) {
       return true;
     }
     work += work_per_timeout;
+    if (is_suspended(sequence)) {
+      return true;
+    }
     if (is_last_delivery(entry.deliveries)) {
       exhaust(describe(sequence, entry));
     } else {

@@ -129,6 +129,13 @@ class PendingMessages {
   // No acknowledgement times out before `until`, unless it is long overdue. NAK delays stay exact.
   void postpone_timeouts(Instant until) { postponed_until_ = until; }
 
+  // While an ack waits in the leader, the messages that it covers do not time out. Each call needs
+  // one of resume_timeout(), which returns true if a message may be due earlier again.
+  void suspend_timeout(std::uint64_t sequence) { ++held_acks_[sequence]; }
+  bool resume_timeout(std::uint64_t sequence);
+  void resume_all_timeouts();
+  bool has_held_acks() const { return !held_acks_.empty(); }
+
   Instant next_due() const { return scan_from_ == 0 ? next_due_ : scan_resumes_at_; }
   Instant last_deadline() const;
   // Queues what is due for redelivery. Gives up the messages that have reached max_deliver instead.
@@ -182,6 +189,7 @@ class PendingMessages {
   }
   Duration timeout(const Entry& entry) const;
   Instant deadline(const Entry& entry) const;
+  bool is_suspended(std::uint64_t sequence) const;
   void unlist(std::uint64_t sequence, const Entry& entry);
   void exhaust(const PendingMessage& message);
   void write_row(PackWriter& writer, std::uint64_t sequence, const Entry& entry) const;
@@ -195,6 +203,7 @@ class PendingMessages {
   std::uint64_t scan_from_ = 0;          // where collect_due() continues; 0: it has finished
   Instant scan_resumes_at_;
   Instant postponed_until_;
+  SortedMap<std::uint64_t, std::uint32_t> held_acks_;  // how many, by sequence
   std::vector<GivenUp> given_up_;
   std::size_t redelivered_ = 0;  // entries with more than one delivery
   ChangeRecorder changes_;

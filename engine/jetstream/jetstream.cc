@@ -5,7 +5,6 @@
 #include "engine/accounts/account_exports.h"
 #include "engine/base/ensure.h"
 #include "engine/base/text_number.h"
-#include "engine/consumer/ack.h"
 #include "engine/jetstream/api/audited_client.h"
 #include "engine/jetstream/api/direct_get.h"
 #include "engine/jetstream/api/redrive.h"
@@ -16,6 +15,7 @@
 #include "engine/jetstream/host/advisories.h"
 #include "engine/jetstream/host/sourcing/stream_sources.h"
 #include "engine/jetstream/quarantine.h"
+#include "engine/jetstream/readers/status_block.h"
 #include "engine/jetstream/replication/replication.h"
 #include "engine/links/peer_links.h"
 #include "engine/routing/internal_queues.h"
@@ -29,17 +29,9 @@ namespace {
 
 constexpr std::string_view api_prefix = "$JS.API.";
 constexpr std::string_view direct_prefix = "DIRECT.GET.";
-constexpr std::string_view no_responders = "NATS/1.0 503\r\n\r\n";
 
 bool is_own(const MessageSource& source) {
   return source.client == nullptr && source.peer == nullptr && source.scope != LeaderScope::only;
-}
-
-// Bodies are small but for configurations with long metadata.
-std::string_view payload_of(const PublishCommand& publish) {
-  std::string_view payload = publish.body.substr(publish.header_size);
-  payload.remove_suffix(2);
-  return payload;
 }
 
 // While the store is closed, the server knows only its memory streams. A new configuration could
@@ -355,12 +347,12 @@ bool JetStream::serve(const Service& service, const MessageSource& source,
                                            context_.step.options->jetstream.domain.size()),
                     source, publish, sender);
     case Ear::acknowledgement:
-      return on_acknowledgement(*streams, publish);
+      return consumer_messages_.on_ack(*streams, publish);
     case Ear::transfer:
       return transfers_.on_message(streams->account, publish.subject, payload_of(publish),
                                    publish.reply);
     case Ear::flow:
-      return on_flow_answer(*streams, publish);
+      return consumer_messages_.on_flow_reply(*streams, publish);
   }
   return false;
 }
@@ -391,7 +383,7 @@ bool JetStream::on_api(AccountStreams& streams, std::string_view subject,
     return true;
   }
   if (is_next) {
-    return on_next(streams, subject.substr(next.size()), publish);
+    return ConsumerMessages::on_pull(streams, subject.substr(next.size()), publish);
   }
   if (is_direct) {
     return on_direct_get(streams, subject.substr(direct_prefix.size()), publish);
@@ -428,12 +420,12 @@ bool JetStream::on_direct_get(AccountStreams& streams, std::string_view names,
   const auto later = [this, &streams, kept = std::string(names),
                       body = std::string(payload_of(publish)), reply = std::string(publish.reply)] {
     if (!begin_direct_get(context_, streams, kept, body, reply)) {
-      context_.post.send(streams.account, reply, {}, no_responders, {});
+      context_.post.send(streams.account, reply, {}, no_responders_block, {});
     }
     return true;
   };
   if (!put_off(streams, {later, names.size() + publish.body.size() + publish.reply.size()})) {
-    context_.post.send(streams.account, publish.reply, {}, no_responders, {});
+    context_.post.send(streams.account, publish.reply, {}, no_responders_block, {});
   }
   return true;
 }
@@ -464,99 +456,6 @@ void JetStream::take_up() {
   if (!requests_.empty() && context_.may_read()) {
     go_on();
   }
-}
-
-bool JetStream::on_next(AccountStreams& streams, std::string_view names,
-                        const PublishCommand& publish) {
-  const std::size_t dot = names.find('.');
-  StreamHost* const home = streams.find(names.substr(0, dot));
-  if (home != nullptr && !home->leads()) {
-    return true;
-  }
-  ConsumerHost* const host = home == nullptr || dot == std::string_view::npos
-                                 ? nullptr
-                                 : home->find_consumer(names.substr(dot + 1));
-  if (host == nullptr) {
-    return false;
-  }
-  host->ask(payload_of(publish), publish.reply);
-  return true;
-}
-
-void JetStream::wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
-                          bool (JetStream::*handle)(AccountStreams&, const PublishCommand&)) {
-  const KeptMessage message = KeptMessage::copy_of(context_.step.pool, publish);
-  const auto later = [this, &streams, message, handle] {
-    (this->*handle)(streams, message.command());
-    return true;
-  };
-  // Clients take any other answer to an ack for a confirmation.
-  const auto refuse = [this, &streams, message] {
-    context_.post.send(streams.account, message.command().reply, {}, no_responders, {});
-  };
-  if (home.admits_requests()) {
-    home.wait_for_index({later, message.size(), refuse});
-    return;
-  }
-  refuse();
-  context_.drops.add(streams.account.name(), home.stream().config().name,
-                     "too many requests wait for the stream's index");
-}
-
-bool JetStream::on_acknowledgement(AccountStreams& streams, const PublishCommand& publish) {
-  const AckSubject* const subject = ack_subjects_.read(publish.subject);
-  // Another scope belongs to another domain or account, or names a consumer that the sender's
-  // permissions allow in front of one that they do not.
-  if (subject == nullptr || (!subject->scope.empty() && subject->scope != streams.ack_scope)) {
-    return false;
-  }
-  StreamHost* const home = streams.find(subject->stream);
-  if (home != nullptr && !home->leads()) {
-    return true;
-  }
-  ConsumerHost* const host = home == nullptr ? nullptr : home->find_consumer(subject->consumer);
-  const std::string_view payload = payload_of(publish);
-  if (host != nullptr && payload == pause_notice) {
-    host->postpone_deadlines(pause_notice_lifetime);
-    return true;
-  }
-  if (host == nullptr || host->state().config().ack_policy == AckPolicy::none) {
-    return false;
-  }
-  // A message that the stream never had is not worth an answer.
-  if (subject->sequence.has_value() && *subject->sequence <= home->stream().last_sequence()) {
-    if (home->holds_requests() || !host->load_for_ack(*subject)) {
-      wait_with(*home, streams, publish, &JetStream::on_acknowledgement);
-      return true;
-    }
-    host->on_ack(*subject, read_ack(payload), publish.reply);
-  } else if (const Ack ack = read_ack(payload);
-             subject->sequence.has_value() && ack.kind == AckKind::next) {
-    host->ask(ack.detail, publish.reply);  // its worker has outlived the messages of the stream
-  }
-  return true;
-}
-
-bool JetStream::on_flow_answer(AccountStreams& streams, const PublishCommand& publish) {
-  std::string_view names = publish.subject.substr(std::string_view("$JS.FC.").size());
-  names.remove_prefix(names.starts_with(streams.ack_scope) ? streams.ack_scope.size() : 0);
-  const std::string_view stream = names.substr(0, names.find('.'));
-  names.remove_prefix(std::min(names.size(), stream.size() + 1));
-  StreamHost* const home = streams.find(stream);
-  if (home != nullptr && !home->leads()) {
-    return true;
-  }
-  ConsumerHost* const host =
-      home == nullptr ? nullptr : home->find_consumer(names.substr(0, names.find('.')));
-  if (host == nullptr) {
-    return false;
-  }
-  if (home->is_busy() || home->holds_requests()) {
-    wait_with(*home, streams, publish, &JetStream::on_flow_answer);
-    return true;
-  }
-  host->on_flow_answer(publish.subject, publish.body.substr(0, publish.header_size));
-  return true;
 }
 
 bool JetStream::find_endpoint(ApiCall& call, std::string_view subject) {

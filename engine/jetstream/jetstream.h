@@ -14,9 +14,9 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/consumer/ack.h"
 #include "engine/jetstream/api/call.h"
 #include "engine/jetstream/backup/transfers.h"
+#include "engine/jetstream/consumer_messages.h"
 #include "engine/jetstream/context/account_streams.h"
 #include "engine/jetstream/context/jetstream_context.h"
 #include "engine/jetstream/context/wait_queue.h"
@@ -127,8 +127,6 @@ class JetStream {
   void begin_serving(const StoreReady& ready);
   void run_index();
   void on_stream_changed(LogId log);
-  void wait_with(StreamHost& home, AccountStreams& streams, const PublishCommand& publish,
-                 bool (JetStream::*handle)(AccountStreams&, const PublishCommand&));
 
   bool pass_to_stream(const Service& service, const PublishCommand& publish);
   bool on_other_message(const Service& service, const MessageSource& source,
@@ -145,9 +143,6 @@ class JetStream {
                      const PublishCommand& publish);
   bool put_off(const AccountStreams& streams, WaitingStep request);
   void take_up();
-  bool on_next(AccountStreams& streams, std::string_view names, const PublishCommand& publish);
-  bool on_acknowledgement(AccountStreams& streams, const PublishCommand& publish);
-  bool on_flow_answer(AccountStreams& streams, const PublishCommand& publish);
   void unload_store();
   void log_store_fault(const StoreFailed& failed);
   void watch_cluster();
@@ -163,7 +158,7 @@ class JetStream {
   State state_ = State::off;
   std::string trouble_;
   StreamTable streams_;
-  AckSubjectReader ack_subjects_;
+  ConsumerMessages consumer_messages_{context_};
   const std::unique_ptr<Standalone> standalone_ = std::make_unique<Standalone>(context_, streams_);
   bool is_answering_ = true;  // false while other servers answer because the store is closed
   // Requests that came when the step had done enough.

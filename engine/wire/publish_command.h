@@ -28,4 +28,11 @@ struct PublishCommand {
   const Slice* source = nullptr;
 };
 
+// Without the headers and the CRLF.
+inline std::string_view payload_of(const PublishCommand& publish) {
+  std::string_view payload = publish.body.substr(publish.header_size);
+  payload.remove_suffix(2);
+  return payload;
+}
+
 }  // namespace rubus

@@ -65,5 +65,6 @@ std::vector<Task> space_tasks();
 std::vector<Task> stop_tasks();
 std::vector<Task> traffic_tasks();
 std::vector<Task> trim_tasks();
+std::vector<Task> waiting_worker_tasks();
 
 }  // namespace rubus::sim

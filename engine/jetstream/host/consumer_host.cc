@@ -15,11 +15,9 @@ namespace rubus {
 namespace {
 
 // Whether deliveries may pass their ack deadline here. A successor may have confirmed their acks,
-// or would announce the exhausted ones again because this leader can no longer log them. While
-// waiting requests run, their acks may be among the rest.
+// or would announce the exhausted ones again because this leader can no longer log them.
 bool may_time_out(StreamReplica& home) {
-  return home.serves() && !home.is_paused() && !home.replies().may_be_deposed() &&
-         !home.is_running_waiters();
+  return home.serves() && !home.is_paused() && !home.replies().may_be_deposed();
 }
 
 // The relays need this long to send what they have held.
@@ -95,6 +93,9 @@ void ConsumerHost::ask(std::string_view body, std::string_view reply) {
   feed_.on_pull(pulls_.empty());
   if (pulls_.add(body, reply)) {
     note_search();
+    if (endless_ != nullptr) [[unlikely]] {
+      endless_->on_pull(reply);
+    }
   }
   note_activity();
   if (config().priority_policy != PriorityPolicy::prioritized) {
@@ -124,6 +125,12 @@ void ConsumerHost::on_ack(const AckSubject& subject, const Ack& ack, std::string
     pump();
   } else {
     feed_.on_acknowledged();
+  }
+}
+
+void ConsumerHost::resume_timeout(std::uint64_t sequence) {
+  if (consumer_->pending().resume_timeout(sequence)) {
+    wake_at(consumer_->pending().next_due());
   }
 }
 
@@ -229,6 +236,9 @@ void ConsumerHost::begin_serving() {
       inactivity_.on_activity(now() - std::min(idle, config().inactive_threshold), false);
     }
   }
+  if (!consumer_->endless_pulls().empty()) {
+    endless_ = std::make_unique<EndlessPulls>(context_, home_, *consumer_, pulls_);
+  }
   if (home_.log().has_followers()) {
     on_resume();
   }
@@ -237,14 +247,23 @@ void ConsumerHost::begin_serving() {
 }
 
 // The relays have yet to send the acks and pull requests that they held.
-void ConsumerHost::on_resume() { postpone_deadlines(held_requests_within); }
+void ConsumerHost::on_resume() {
+  postpone_deadlines(held_requests_within);
+  if (endless_ != nullptr) {
+    endless_->on_resume();
+  }
+}
 
 void ConsumerHost::postpone_deadlines(Duration by) {
   consumer_->pending().postpone_timeouts(now() + by);
   inactivity_.postpone(now() + by);
+  pulls_.postpone_unpinning(now() + by);
 }
 
 void ConsumerHost::take_pulls(std::vector<WaitingPull>& taken) {
+  if (endless_ != nullptr) {
+    endless_->on_taking_pulls();
+  }
   pulls_.take_all(taken,
                   home_.is_paused() && feature_level(context_) >= feature::consumer_handover);
 }
@@ -279,6 +298,8 @@ void ConsumerHost::end_serving() {
   acks_.announce_given_up();
   feed_.forget_order();
   mover_.reset();
+  endless_.reset();
+  consumer_->pending().resume_all_timeouts();
   link_ = {};
   pulls_.end_all("409 Leadership Change", false);
   set_unheard(false);
@@ -316,16 +337,19 @@ bool ConsumerHost::is_paused() const {
   return config().pause_until.has_value() && *config().pause_until > context_.step.wall;
 }
 
-// Its pull requests wait at the relays, or its subscription was lost with a silent link.
+// Its pull requests wait at the relays, its acks wait here, or its subscription was lost with a
+// silent link.
 bool ConsumerHost::may_have_unseen_client() const {
   const std::optional<Instant> silent_at = context_.accounts.links().silent_at();
-  return home_.is_paused() || (silent_at >= hosted_at_ && silent_at > now() - seconds(60));
+  return home_.is_paused() || consumer_->pending().has_held_acks() ||
+         (silent_at >= hosted_at_ && silent_at > now() - seconds(60));
 }
 
 Instant ConsumerHost::next_due() const {
   const Instant due =
       std::min({push_.next_due(), pulls_.next_due(), consumer_->pending().next_due(),
                 feed_.next_due(), mover_ == nullptr ? Instant::never() : mover_->next_due(),
+                endless_ == nullptr ? Instant::never() : endless_->next_due(),
                 inactivity_.next_check(config().inactive_threshold)});
   if (!is_paused()) {
     return was_paused_ ? now() : due;
@@ -346,6 +370,9 @@ bool ConsumerHost::on_timer() {
     note_search();
   }
   push_.on_timer();
+  if (home_.is_paused()) {
+    pulls_.postpone_unpinning(now() + held_requests_within);
+  }
   if (pulls_.pin_expires() <= now()) {
     unpin(pin().group, "timeout");
   }
@@ -363,11 +390,44 @@ bool ConsumerHost::on_timer() {
   return is_used;
 }
 
+void ConsumerHost::keep_clients_informed() {
+  if (!is_shut_down_ && !config().feeds_stream()) {
+    pulls_.on_timer();
+    push_.on_timer();
+    wake_at(next_status_due());
+  }
+}
+
+// A mirror or source would take a heartbeat to mean that it has caught up, or has stalled.
+Instant ConsumerHost::next_status_due() const {
+  return config().feeds_stream() ? Instant::never()
+                                 : std::min(pulls_.next_status_due(), push_.next_due());
+}
+
+void ConsumerHost::wake_at(Instant due) {
+  agenda_.activate_at(consumer_->number(), due);
+  home_.wake_at(due);
+}
+
+void ConsumerHost::log_endless_pulls() {
+  if (endless_ == nullptr && home_.log().has_followers() &&
+      feature_level(context_) >= feature::endless_pulls) {
+    endless_ = std::make_unique<EndlessPulls>(context_, home_, *consumer_, pulls_);
+  }
+  if (endless_ != nullptr) {
+    endless_->run();
+    if (endless_->is_finished()) {
+      endless_.reset();
+    }
+  }
+}
+
 // ---- status -------------------------------------------------------------------------------------
 
 std::uint64_t ConsumerHost::count_memory() {
   return consumer_fixed_bytes + consumer_->memory_bytes() + pulls_.memory_bytes() +
-         feed_.count_memory() + (mover_ == nullptr ? 0 : mover_->memory_bytes());
+         feed_.count_memory() + (mover_ == nullptr ? 0 : mover_->memory_bytes()) +
+         (endless_ == nullptr ? 0 : endless_->memory_bytes());
 }
 
 std::uint64_t ConsumerHost::estimate_memory(const ConsumerConfig& config, const Stream& stream) {
@@ -400,13 +460,12 @@ bool ConsumerHost::is_idle() const {
 void ConsumerHost::pump() {
   if (!home_.serves() || home_.is_paused() || is_shut_down_) {
     agenda_.activate(consumer_->number());
+    if (home_.leads() && !is_shut_down_) {
+      wake_at(next_status_due());
+    }
     return;
   }
   skip_to_start_sequence();  // in case the previous leader logged only the creation
-  if (home_.is_running_waiters() && consumer_->pending().next_due() <= now()) [[unlikely]] {
-    agenda_.activate(consumer_->number());  // the acks of the due messages may still be waiting
-    return home_.go_on();
-  }
   if (!consumer_->handover().empty()) {
     acks_.record({ConsumerEvent::Kind::handed_over});  // outdated for any later leader
   }
@@ -433,6 +492,9 @@ void ConsumerHost::pump() {
     mover_->run();
   }
   feed_.end_round();
+  if (pulls_.take_new_endless() || endless_ != nullptr) [[unlikely]] {
+    log_endless_pulls();
+  }
   set_unheard((config().is_push() || !pulls_.empty()) && !has_client());
   if (!is_idle()) {
     agenda_.activate(consumer_->number());
@@ -441,8 +503,7 @@ void ConsumerHost::pump() {
   if (due <= now() && home_.replies().may_be_deposed()) {
     due = now() + milliseconds(20);
   }
-  agenda_.activate_at(consumer_->number(), due);
-  home_.wake_at(due);
+  wake_at(due);
 }
 
 bool ConsumerHost::repeat_lost_deliveries(std::uint64_t count_max) {
@@ -460,6 +521,7 @@ bool ConsumerHost::repeat_lost_deliveries(std::uint64_t count_max) {
 }
 
 void ConsumerHost::pump_pulls() {
+  pulls_.on_timer();  // the client of an expired request may no longer wait for its messages
   // Checked first, because a message that cannot be delivered might be read again and again.
   if (pulls_.readiness() == PullQueue::Readiness::ready) {
     for (MessageFeed::Ready ready;;) {

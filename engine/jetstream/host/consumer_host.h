@@ -16,6 +16,7 @@
 #include "engine/jetstream/host/consuming/ack_handler.h"
 #include "engine/jetstream/host/consuming/dead_letter_mover.h"
 #include "engine/jetstream/host/consuming/delivery_link.h"
+#include "engine/jetstream/host/consuming/endless_pulls.h"
 #include "engine/jetstream/host/consuming/message_feed.h"
 #include "engine/jetstream/readers/consumer_agenda.h"
 #include "engine/jetstream/readers/push_target.h"
@@ -39,6 +40,8 @@ class ConsumerHost {
   // Returns false if on_ack() has to wait for the stream's index.
   bool load_for_ack(const AckSubject& subject) const { return acks_.load_for(subject); }
   void on_ack(const AckSubject& subject, const Ack& ack, std::string_view reply);
+  // After an ack that had to wait; see PendingMessages::suspend_timeout().
+  void resume_timeout(std::uint64_t sequence);
   void on_flow_answer(std::string_view subject, std::string_view headers);
   // Logs a new configuration and applies it to what has been delivered.
   void update(ConsumerConfig changed);
@@ -58,6 +61,8 @@ class ConsumerHost {
   bool is_idle() const;
   // Returns false once it has been unused for its inactive_threshold.
   bool on_timer();
+  // In place of on_timer() while the leader cannot deliver: sends timeouts and heartbeats.
+  void keep_clients_informed();
   Instant next_due() const;
   // This server has become the leader, or is no longer.
   void begin_serving();
@@ -104,6 +109,9 @@ class ConsumerHost {
   bool may_have_unseen_client() const;
   void on_configured();
   void record_and_await_commit(const ConsumerEvent& event);
+  Instant next_status_due() const;
+  void wake_at(Instant due);
+  void log_endless_pulls();
   void note_activity();
   void note_search();
   void skip_searched();
@@ -127,6 +135,7 @@ class ConsumerHost {
   AckHandler acks_{context_, home_, *consumer_};
   std::unique_ptr<DeadLetterMover> mover_;
   PullQueue pulls_;
+  std::unique_ptr<EndlessPulls> endless_;  // while the leader has or misses any
   PushTarget push_;
   MessageFeed feed_{context_, home_, *consumer_, [this] { pump(); }};
   InactivityTimer inactivity_;

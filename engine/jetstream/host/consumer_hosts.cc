@@ -118,6 +118,15 @@ void ConsumerHosts::on_timer() {
   }
 }
 
+void ConsumerHosts::keep_clients_informed() {
+  consumers_.agenda().activate_due(context_.step.now);
+  consumers_.agenda().visit_active([this](std::uint32_t number) {
+    find(number)->keep_clients_informed();
+    return false;
+  });
+  replica_.wake_at(next_due());
+}
+
 void ConsumerHosts::make_feeds_durable(const StreamConfig& updated) {
   // A copy that has reconnected has two for a while. The one with a subscriber goes first.
   std::vector<ConsumerHost*> temporaries;

@@ -63,6 +63,8 @@ class ConsumerHosts {
   void pump();
   // Also visits those that are due, and deletes those that have passed their inactive threshold.
   void on_timer();
+  // In its place while the leader cannot deliver.
+  void keep_clients_informed();
   Instant next_due() const { return consumers_.agenda().next_due(); }
 
  private:

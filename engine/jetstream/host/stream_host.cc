@@ -300,7 +300,9 @@ void StreamHost::on_timer() {
   admission_->on_timer();
   run_sources();
   if (!serves()) {
-    if (replica_.has_leader_role() && !log().may_append()) {
+    if (leads() && !stream().config().is_restoring) {
+      consumers_.keep_clients_informed();
+    } else if (replica_.has_leader_role() && !log().may_append()) {
       replica_.wake_at(context_.step.now + milliseconds(100));  // a leadership transfer may fail
     }
     return;

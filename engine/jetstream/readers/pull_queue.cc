@@ -14,11 +14,16 @@ namespace {
 // Requests that a consumer may have with the memory budget used up.
 constexpr std::size_t guaranteed_requests = 64;
 constexpr std::size_t pin_id_size = 22;
+constexpr Duration pin_postponement_max = seconds(10);
 
 // With an expiry, a no_wait request waits for its first message.
 bool ends_without_messages(const PullQueue::Pull& pull) {
   const PullRequest& request = pull.request;
   return request.no_wait && (request.expires == Duration() || pull.messages_left < request.batch);
+}
+
+bool is_endless(const PullRequest& request) {
+  return request.expires == Duration() && request.idle_heartbeat == Duration() && !request.no_wait;
 }
 
 // Another worker may be able to take what would wait on the route to a paused server.
@@ -107,6 +112,7 @@ std::string_view PullQueue::no_wait_refusal(const PullRequest& request) {
 bool PullQueue::is_full() {
   const auto limit = static_cast<std::size_t>(consumer_.config().max_waiting);
   if (size() >= limit) {
+    on_timer();
     erase_pulls_if(pulls_, [this](const auto& pull) { return requester(*pull) == nullptr; });
   }
   return size() >= limit ||
@@ -169,6 +175,7 @@ bool PullQueue::add(std::string_view body, std::string_view reply) {
   }
   next_due_ = std::min({next_due_, pull->expires, pull->next_heartbeat});
   has_no_wait_ = has_no_wait_ || request.no_wait;
+  has_new_endless_ = has_new_endless_ || is_endless(request);
   enqueue(std::move(pull));
   return true;
 }
@@ -316,7 +323,11 @@ bool PullQueue::pin_if_needed(Pull& pull) {
 }
 
 Instant PullQueue::pin_expires() const {
-  return pin_.id.empty() ? Instant::never() : pin_.renewed + consumer_.config().priority_timeout;
+  if (pin_.id.empty()) {
+    return Instant::never();
+  }
+  const Instant due = pin_.renewed + consumer_.config().priority_timeout;
+  return std::clamp(keeps_pin_until_, due, due + pin_postponement_max);
 }
 
 void PullQueue::write_pin(PackWriter& writer) const {
@@ -394,6 +405,26 @@ void PullQueue::take_all(std::vector<WaitingPull>& taken, bool keeps_pin) {
   if (!keeps_pin) {
     unpin();
   }
+}
+
+std::vector<std::string> PullQueue::list_endless() const {
+  std::vector<std::string> replies;
+  for (const auto& pull : pulls_) {
+    if (is_endless(pull->request)) {
+      replies.push_back(pull->reply);
+    }
+  }
+  return replies;
+}
+
+bool PullQueue::end_missing(std::string_view reply) {
+  Pull pull;
+  pull.reply = reply;
+  const bool is_present = requester(pull) != nullptr;
+  if (is_present) {
+    send_status(reply, "409 Leadership Change");
+  }
+  return is_present;
 }
 
 void PullQueue::end_all(std::string_view status, bool with_remainder) {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/accounts/route.h"
@@ -75,11 +76,14 @@ class PullQueue {
   bool pin_if_needed(Pull& pull);
   void unpin() { pin_ = {}; }
   Instant pin_expires() const;
+  // The pinned client's next request may be waiting on its way here.
+  void postpone_unpinning(Instant until) { keeps_pin_until_ = until; }
   // For the next leader.
   void write_pin(PackWriter& writer) const;
   void read_pin(PackReader& reader);
 
   Instant next_due() const { return std::min(next_due_, pin_expires()); }
+  Instant next_status_due() const { return next_due_; }
   // Sends timeouts and heartbeats.
   void on_timer();
   // The consumer has no more messages.
@@ -87,6 +91,12 @@ class PullQueue {
   // Moves what is left of each request to `taken`, for the next leader.
   void take_all(std::vector<WaitingPull>& taken, bool keeps_pin);
   void end_all(std::string_view status, bool with_remainder);
+
+  // For EndlessPulls. True if such a request has arrived since the last call, and any still waits.
+  bool take_new_endless() { return std::exchange(has_new_endless_, false) && !empty(); }
+  std::vector<std::string> list_endless() const;
+  // Ends a request that waited at an earlier leader. False while its client is absent.
+  bool end_missing(std::string_view reply);
 
  private:
   bool is_known_present(const Pull& pull) const {
@@ -119,9 +129,11 @@ class PullQueue {
   const Consumer& consumer_;
   Pulls pulls_;
   std::size_t selected_ = 0;
-  bool has_no_wait_ = false;             // false: no request has no_wait
+  bool has_no_wait_ = false;  // false: no request has no_wait
+  bool has_new_endless_ = false;
   Instant next_due_ = Instant::never();  // no timeout or heartbeat is earlier
   Pin pin_;
+  Instant keeps_pin_until_;
   SortedMap<std::int64_t, Instant> congested_since_;  // by priority, until its next delivery
 };
 

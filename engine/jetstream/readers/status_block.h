@@ -10,6 +10,8 @@
 
 namespace rubus {
 
+inline constexpr std::string_view no_responders_block = "NATS/1.0 503\r\n\r\n";
+
 inline std::string status_block(std::string_view status, std::string_view more) {
   std::string block = "NATS/1.0 ";
   return block.append(status).append("\r\n").append(more).append("\r\n");

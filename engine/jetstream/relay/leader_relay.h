@@ -66,6 +66,9 @@ class LeaderRelay {
   // While the leaders may have changed unnoticed, it holds all messages and gives up on none.
   void suspend();
   void resume() { is_suspended_ = false; }
+  void shut_down() {
+    pulls_.shut_down([this](GroupId group) { return find(group)->has_leader; });
+  }
   // Returns true if it has published something.
   bool end_round();
   Instant wake_at() const;

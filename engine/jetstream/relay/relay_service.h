@@ -34,6 +34,8 @@ class RelayService {
   bool holds_output(GroupId except) const { return relay_.holds_output(except); }
   // JetStream has stopped on this server, for good.
   void stop();
+  // The server is about to close its clients.
+  void shut_down() { relay_.shut_down(); }
 
  private:
   bool on_notice(PeerLink& route, std::string_view text);

@@ -202,13 +202,12 @@ std::vector<WaitingPull> TrackedPulls::take_unsent(GroupId group) {
   return taken;
 }
 
-void TrackedPulls::send_timeout(const Pull& pull) {
+void TrackedPulls::send_remainder(const Pull& pull, std::string_view status) {
   std::string more;
   append_header(more, "Nats-Pending-Messages", static_cast<std::uint64_t>(pull.messages_left));
   append_header(more, "Nats-Pending-Bytes",
                 static_cast<std::uint64_t>(std::max<std::int64_t>(pull.bytes_left, 0)));
-  context_.post.send(*pull.account, pull.waiting.reply, {},
-                     status_block("408 Request Timeout", more), {});
+  context_.post.send(*pull.account, pull.waiting.reply, {}, status_block(status, more), {});
 }
 
 // Answers for a requester behind a route do not pass this server.
@@ -220,6 +219,17 @@ bool TrackedPulls::has_requester(const Pull& pull) {
          std::ranges::any_of(match.peers, [](const Subscription* each) {
            return peer_kind_of(*each) != ConnectionKind::route;
          });
+}
+
+void TrackedPulls::shut_down(const std::function<bool(GroupId)>& has_leader) {
+  for (auto at = pulls_.begin(); at != pulls_.end();) {
+    const Pull& pull = *at->second;
+    const bool is_over = !pull.is_sent || !has_leader(pull.group);
+    if (is_over) {
+      send_remainder(pull, "409 Server Shutdown");
+    }
+    at = is_over ? erase(at) : std::next(at);
+  }
 }
 
 void TrackedPulls::sweep(const std::function<bool(GroupId)>& has_leader) {

@@ -43,6 +43,8 @@ class TrackedPulls {
   std::vector<WaitingPull> take_unsent(GroupId group);
   // Ends the requests that have expired or lost their requester.
   void sweep(const std::function<bool(GroupId)>& has_leader);
+  // The server stops. Ends the requests that no leader has.
+  void shut_down(const std::function<bool(GroupId)>& has_leader);
 
  private:
   struct Pull {
@@ -75,7 +77,8 @@ class TrackedPulls {
   void erase_in_group(GroupId group, const Predicate& is_erased);
   void on_delivery(const PublishCommand& publish);
   void on_status(std::string_view headers);
-  void send_timeout(const Pull& pull);
+  void send_timeout(const Pull& pull) { send_remainder(pull, "408 Request Timeout"); }
+  void send_remainder(const Pull& pull, std::string_view status);
   bool has_requester(const Pull& pull);
 
   JetStreamContext& context_;

@@ -93,7 +93,10 @@ class Replication {
   // Somebody else shall lead in a moment: one of them, or whoever is nearest. False: there is
   // nobody.
   bool hand_over(GroupId group, MemberId to) { return transfers_.start(group, to); }
-  void shut_down() { groups_.shut_down(); }
+  void shut_down() {
+    relay_.shut_down();
+    groups_.shut_down();
+  }
   // Before this server goes. False: it leads nothing any more.
   bool hand_over_all();
   bool awaits_peers() const { return relay_.awaits_peers(); }

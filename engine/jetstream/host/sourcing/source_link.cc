@@ -16,6 +16,7 @@ namespace rubus {
 
 namespace {
 
+constexpr ApiErrorKind source_stalled{500, 10228, "stream source consumer stalled on flow control"};
 constexpr Duration probe_interval = seconds(4);
 // In case no server answers probes, although one would create a consumer.
 constexpr Duration probing_max = seconds(300);
@@ -138,7 +139,9 @@ void SourceLink::run() {
   } else if (state_ == State::requesting && client_.is_due()) {
     fail(setup_error("the origin did not answer the consumer request"));
   } else if (stalls_ >= 3) {
-    report(ApiErrorKind{500, 10228, "stream source consumer stalled on flow control"});
+    report(source_stalled);
+  } else if (error_.has_value() && error_->error_code == source_stalled.error_code) {
+    error_.reset();
   }
   if (state_ == State::idle && !queue_.empty()) {
     return;  // the next consumer starts after these

@@ -16,7 +16,8 @@ constexpr std::uint64_t work_per_configuration = 2000;
 FeatureLevel level_of(const ConsumerEvent& event) {
   if (event.kind >= ConsumerEvent::Kind::set_aside) {
     return std::max({feature::safe_dead_letters, feature::consumer_handover,
-                     feature::kept_first_values, feature::unreadable_skips, feature::reselections});
+                     feature::kept_first_values, feature::unreadable_skips, feature::reselections,
+                     feature::endless_pulls});
   }
   return event.needs_consumer_settings() ? feature::consumer_settings : feature::consumer_events;
 }
