@@ -289,7 +289,9 @@ void Cleaner::keep_tombstone(const RecordWalk& walk) {
       say_again(record);
     }
   } else if (record.kind == RecordKind::drop_log) {
-    scribe_.append(record, {});
+    if (ledger_.hides_older_records(walk.place())) {
+      ledger_.pass_scope(walk.place(), scribe_.append(record, {}));
+    }
   } else if (log != nullptr && ledger_.hides_older_records(walk.place())) {
     keep_part_tombstone(*log, walk);
   }

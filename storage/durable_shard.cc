@@ -53,6 +53,8 @@ DurableShard::DurableShard(const Options& options, std::uint64_t seed, WallTime 
       settings.cache_bytes =
           std::min<std::uint64_t>(options.memory_budget / 16, settings.cache_bytes);
       settings.backlog_bytes_max = std::min(options.memory_budget / 16, std::uint64_t{32} << 20U);
+      settings.erasures_max = std::min(options.memory_budget / 16, std::uint64_t{32} << 20U) /
+                              Ledger::bytes_per_erasure;
     }
     if (!options.jetstream.has_index_cache) {
       settings.eager_index_bytes = 0;

@@ -47,6 +47,9 @@ void Eraser::prepare_compaction() {
 }
 
 void Eraser::finish_step() {
+  if (is_stopped_) {
+    return;
+  }
   if (journal_.settings().append_only) {
     prepare_compaction();
     return;
@@ -55,6 +58,9 @@ void Eraser::finish_step() {
     return;
   }
   const Erasure* const next = choose() ? &ledger_.erasures().find(word_)->second : nullptr;
+  if (unmarked_ >= unsynced_max || (unmarked_ > 0 && next == nullptr && unsynced_.empty())) {
+    mark_finished();
+  }
   is_syncing_ = !unsynced_.empty() && (next == nullptr || unsynced_.size() == unsynced_max ||
                                        next->place.segment != unsynced_.front().record.segment);
   if (is_syncing_) {
@@ -64,6 +70,26 @@ void Eraser::finish_step() {
     ticket_ =
         disk_.read({DiskFileKind::segment, next->place.segment}, next->place.offset, next->bytes);
   }
+}
+
+void Eraser::report(std::vector<StoreEvent>& events) {
+  const bool is_full =
+      scribe_.unsaid_erasures() + ledger_.erasures().size() >= journal_.settings().erasures_max;
+  if (std::exchange(is_full_, is_full) != is_full) {
+    events.emplace_back(ErasuresChanged{is_full});
+  }
+}
+
+void Eraser::finish(Place word) {
+  ledger_.forget_erasure(word);
+  ++unmarked_;
+}
+
+void Eraser::mark_finished() {
+  unmarked_ = 0;
+  scribe_.append(erasure_mark(ledger_.erasures().empty() ? journal_.durable_end()
+                                                         : ledger_.erasures().begin()->first),
+                 {});
 }
 
 void Eraser::retry() {
@@ -134,7 +160,7 @@ void Eraser::on_synced(DiskStatus status) {
     }
     if (status == DiskStatus::done) {
       overwritten_.insert(record);
-      ledger_.forget_erasure(word);
+      finish(word);
     } else {
       found->second.entry = unreadable;
     }
@@ -179,7 +205,7 @@ void Eraser::look_for_message(Slice bytes, Erasure& erasure) {
   if (walk.is_broken()) {
     erasure.entry = unreadable;  // behind that it may still lie
   } else {
-    ledger_.forget_erasure(word_);
+    finish(word_);
   }
 }
 
@@ -222,7 +248,7 @@ void Eraser::say_again(const Erasure& erasure) {
   const auto said = ledger_.erasures().find(place);
   ensure(said != ledger_.erasures().end(), "the segment of the message is still there");
   said->second.is_confirmed = true;
-  ledger_.forget_erasure(word_);
+  finish(word_);
 }
 
 void Eraser::overwrite(const RecordWalk& walk) {

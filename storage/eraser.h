@@ -4,7 +4,8 @@
 // is durable it is said again, so that the frame which holds the message is not the last one: only
 // there a half written frame would be taken for a torn flush. Then the bytes are overwritten, and
 // the words forgotten. After a crash they are found again, and all this begins anew. Erasures that
-// follow each other in one segment share a sync.
+// follow each other in one segment share a sync. A mark in the journal tells the next start which
+// words are finished.
 //
 // So a record that looks erased at a start is overwritten once more: the process before may have
 // left that in the page cache only; and where its sync had failed, no other one would ever bring it
@@ -42,7 +43,11 @@ class Eraser {
         repair_(pool) {}
 
   void finish_step();
+  // Adds an ErasuresChanged if one is due.
+  void report(std::vector<StoreEvent>& events);
   bool awaits(DiskTicket ticket) const { return ticket == ticket_; }
+  // The process is about to end, and the next start continues the erasures.
+  void stop() { is_stopped_ = true; }
   // Resumes the erasures that have failed.
   void retry();
   // Whether a segment with an erased message waits for a checkpoint before it can be compacted.
@@ -58,6 +63,8 @@ class Eraser {
 
   void prepare_compaction();
   bool choose();
+  void finish(Place word);
+  void mark_finished();
   void on_synced(DiskStatus status);
   void look_for_message(Slice bytes, Erasure& erasure);
   static bool holds_others(const RecordWalk& walk, const Log& log);
@@ -80,7 +87,10 @@ class Eraser {
   // By this process, and durably. Several words may speak of one record.
   SortedSet<Place> overwritten_;
   std::string bytes_;
+  std::size_t unmarked_ = 0;  // words that were finished since the last mark
   bool needs_checkpoint_ = false;
+  bool is_full_ = false;
+  bool is_stopped_ = false;
 };
 
 }  // namespace rubus

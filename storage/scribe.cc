@@ -195,6 +195,7 @@ void Scribe::commit(std::uint64_t id, std::uint64_t index, std::uint64_t save) {
 
 // Before their places are forgotten.
 void Scribe::say_erasures(Log& log, std::uint64_t id) {
+  unsaid_erasures_ -= log.to_erase.size();
   std::ranges::sort(log.to_erase);  // so that those of one segment share a sync
   for (const std::uint64_t sequence : std::exchange(log.to_erase, {})) {
     const auto run = log.messages.holder(sequence);

@@ -41,6 +41,12 @@ class Scribe {
   void begin_repair(Log& log, std::uint64_t id);
   // Entries above `after`, which there are, go with the messages that they brought.
   void cut(Log& log, std::uint64_t id, std::uint64_t after);
+  // Of the next say_erasures().
+  void add_erasure(Log& log, std::uint64_t sequence) {
+    log.to_erase.push_back(sequence);
+    ++unsaid_erasures_;
+  }
+  std::uint64_t unsaid_erasures() const { return unsaid_erasures_; }
   // Where the messages lie that are to be overwritten.
   void say_erasures(Log& log, std::uint64_t id);
   std::uint64_t erasures() const { return erasures_; }  // that say_erasures() has written
@@ -77,6 +83,7 @@ class Scribe {
   std::string writing_;
   DiskTicket ticket_;  // 0: nothing is being written
   std::uint64_t erasures_ = 0;
+  std::uint64_t unsaid_erasures_ = 0;
   bool has_turned_ = false;
   std::uint64_t bytes_until_turn_ = 0;
 };

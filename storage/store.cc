@@ -255,6 +255,7 @@ void Store::perform(StoreWishes& wishes, Events& events) {
   if (is_ready_) {
     space_.report(now_, events);
     report_backlog(events);
+    eraser_.report(events);
   }
   const bool is_erase_due = erase_at_ <= now_;
   if (is_erase_due) {
@@ -472,7 +473,7 @@ void Store::carry_out(const DropParts& request, const StoreWishes& /*all*/, Even
 void Store::carry_out(const EraseMessage& wish, const StoreWishes& all, Events& events) {
   carry_out(DropMessages{wish.log, wish.sequence, wish.sequence}, all, events);
   if (!memory_logs_.contains(wish.log.value)) {
-    log_of(wish.log).to_erase.push_back(wish.sequence);
+    scribe_.add_erasure(log_of(wish.log), wish.sequence);
     erase_at_ = std::min(erase_at_, now_ + erase_wait);
   }
 }

@@ -102,6 +102,7 @@ class Store {
   void stop() {
     if (is_ready_) {
       superblocks_.stop();
+      eraser_.stop();
     }
   }
   std::uint64_t file_bytes() const { return ledger_.segments().file_bytes(); }

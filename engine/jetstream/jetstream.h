@@ -121,6 +121,7 @@ class JetStream {
   void on(MessagesRead& read);
   void on(CheckpointWanted& /*wanted*/) { wants_checkpoints_ = true; }
   void on(SpaceChanged& changed);
+  void on(ErasuresChanged& changed) { context_.has_too_many_erasures = changed.is_full; }
   void on(StoreFailed& failed);
   void on(EntriesRead& read);
   void on(PartsRead& read) { index_.on(read); }

@@ -240,7 +240,7 @@ void JetStream::unload_store() {
     context_.reading_bytes -= is_void ? each.second.expected_bytes : 0;
     return is_void;
   });
-  context_.is_disk_full = false;
+  context_.is_disk_full = context_.has_too_many_erasures = false;
   if (replication_ != nullptr) {
     is_answering_ = false;
     stop_listening();

@@ -344,6 +344,11 @@ struct BacklogChanged {
   bool is_high = false;
 };
 
+// So many erasures are unfinished that the engine should accept no more, or no longer so many.
+struct ErasuresChanged {
+  bool is_full = false;
+};
+
 enum class StoreFault : std::uint8_t {
   damaged,       // the files do not hold what was written
   newer_format,  // a later release wrote them
@@ -358,8 +363,9 @@ struct StoreFailed {
   StoreFault fault = StoreFault::damaged;
 };
 
-using StoreEvent = std::variant<LogFound, EntriesFound, StoreReady, EntriesDurable, MessagesRead,
-                                CheckpointWanted, SpaceChanged, StoreFailed, VoteDurable,
-                                EntriesRead, CheckpointRead, PartsRead, BacklogChanged>;
+using StoreEvent =
+    std::variant<LogFound, EntriesFound, StoreReady, EntriesDurable, MessagesRead, CheckpointWanted,
+                 SpaceChanged, StoreFailed, VoteDurable, EntriesRead, CheckpointRead, PartsRead,
+                 BacklogChanged, ErasuresChanged>;
 
 }  // namespace rubus

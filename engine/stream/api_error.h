@@ -107,6 +107,9 @@ inline constexpr ApiErrorKind wrong_last_sequence_unnamed{400, 10164, "wrong las
 inline constexpr ApiErrorKind message_ttl_invalid{400, 10165, "invalid per-message TTL"};
 inline constexpr ApiErrorKind message_ttl_disabled{400, 10166, "per-message TTL is disabled"};
 inline constexpr ApiErrorKind too_many_requests{429, 10167, "too many requests"};
+inline constexpr ApiErrorKind too_many_erasures{
+    429, 10167,
+    "too many requests: earlier messages are still being erased; retry, or set no_erase"};
 inline constexpr ApiErrorKind last_subject_sequence_invalid{
     400, 10193, "missing sequence for expected last sequence per subject"};
 

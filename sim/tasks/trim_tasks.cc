@@ -242,6 +242,34 @@ void release_a_backlog(TaskWorld& world) {
   require(messages_in(world) == publishes + 1, "the stream has other messages than the live ones");
 }
 
+// Deletions arrive faster than the disk overwrites their messages.
+void outrun_the_eraser(TaskWorld& world) {
+  constexpr std::uint64_t messages = 20'000;
+  world.create_stream("A");
+  publish_many(world, long_subjects("A", 1, 8), messages);
+  world.subscribe("deleted");
+  for (std::uint64_t sequence = 1; sequence < messages; ++sequence) {
+    world.send(
+        {"$JS.API.STREAM.MSG.DELETE.A", "deleted", "", R"({"seq":)" + number_text(sequence) + "}"});
+    if (sequence % 200 == 0) {
+      world.wait(milliseconds(20));
+    }
+  }
+  world.wait(seconds(2));
+  std::uint64_t deleted = 0;
+  std::uint64_t refused = 0;
+  for (const Frame& frame : world.take_received()) {
+    deleted += mentions(frame.payload(), "success") ? 1U : 0U;
+    refused += mentions(frame.payload(), "no_erase") ? 1U : 0U;
+  }
+  require(refused > 0 && deleted + refused == messages - 1, "erasures pile up without a limit");
+  world.api("STREAM.MSG.DELETE.A", R"({"no_erase":true,"seq":)" + number_text(messages) + "}");
+  world.restart_all();
+  require(number_in(world.api("STREAM.INFO.A"), "messages") == refused,
+          "a refused deletion has an effect");
+  require_within_budget(world);
+}
+
 }  // namespace
 
 std::vector<Task> trim_tasks() {
@@ -272,6 +300,16 @@ std::vector<Task> trim_tasks() {
                    .store_mib = 16,
                    .has_random_faults = false,
                    .configure = [](Scenario& scenario) { scenario.knobs.index_cache = 0; }});
+  tasks.push_back({.name = "trims/erasures",
+                   .play = outrun_the_eraser,
+                   .nodes = {1},
+                   .store_mib = 16,
+                   .memory_mib = 24,
+                   .has_random_faults = false,
+                   .configure = [](Scenario& scenario) {
+                     scenario.knobs.append_only = 0;
+                     scenario.knobs.disk_us = 5000;
+                   }});
   return tasks;
 }
 

@@ -31,6 +31,7 @@ struct StoreSettings {
   bool verifies_deferred_parts = false;  // a start reads them all the same, to find corruption
   std::uint64_t compaction_work = ~std::uint64_t{0};    // per step; see WorkBudget
   std::uint64_t backlog_bytes_max = ~std::uint64_t{0};  // see BacklogChanged
+  std::uint64_t erasures_max = ~std::uint64_t{0};       // see ErasuresChanged
 };
 
 }  // namespace rubus

@@ -59,6 +59,12 @@ Log* Ledger::find(std::uint64_t log) {
   return found == logs_.end() ? nullptr : &found->second;
 }
 
+Log& Ledger::log_with_record(std::uint64_t id, std::uint32_t segment) {
+  Log& log = logs_[id];
+  log.first_segment = std::min(log.first_segment, segment);
+  return log;
+}
+
 void Ledger::begin_segment(std::uint32_t segment, std::uint64_t before) {
   contents_ = {};
   contents_.segment = segment;
@@ -153,7 +159,7 @@ void Ledger::note_run(std::uint64_t id, Log& log, const Stretch& run, Place wind
 // Numbers that no message ever had count like those of dropped ones. Until a checkpoint says so,
 // too, the segment is needed like one with the next entry.
 bool Ledger::note_skipped(const Record& record, Place place) {
-  Log& log = logs_[record.log];
+  Log& log = log_with_record(record.log, place.segment);
   if (record.index == 0 || record.index > record.sequence || record.sequence >= term_mask) {
     return false;
   }
@@ -193,10 +199,10 @@ bool Ledger::note(const Record& record, Place place, Place window) {
     return false;
   }
   if (record.kind == RecordKind::entry) {
-    return note_entries(logs_[record.log], {record, place}, window);
+    return note_entries(log_with_record(record.log, place.segment), {record, place}, window);
   }
   if (record.kind == RecordKind::moved || record.kind == RecordKind::pack) {
-    Log& log = logs_[record.log];
+    Log& log = log_with_record(record.log, place.segment);
     if (record.index == 0 || record.index > record.sequence) {
       return false;
     }
@@ -210,10 +216,11 @@ bool Ledger::note(const Record& record, Place place, Place window) {
   switch (record.kind) {
     case RecordKind::part:
     case RecordKind::dropped:
-      logs_[record.log].pending.push_back({record.kind,
-                                           record.index,
-                                           record.sequence,
-                                           {place, record.size, place.segment, record.check}});
+      log_with_record(record.log, place.segment)
+          .pending.push_back({record.kind,
+                              record.index,
+                              record.sequence,
+                              {place, record.size, place.segment, record.check}});
       return true;
     case RecordKind::commit:
       return note_commit(record, place);
@@ -245,7 +252,7 @@ bool Ledger::note(const Record& record, Place place, Place window) {
 
 bool Ledger::note_commit(const Record& record, Place place) {
   note_name(record.log);
-  Log& log = logs_[record.log];
+  Log& log = log_with_record(record.log, place.segment);
   if (record.index < log.checkpoint) {  // only where a damaged one was given up
     if (!is_starting_ && log.shared == nullptr) {
       return false;
@@ -320,9 +327,11 @@ std::uint64_t Ledger::next_sum(const Log& log) {
 }
 
 void Ledger::drop_log(std::uint64_t id, Place place) {
+  TombstoneScope scope{place.segment, place.segment};
   const auto found = logs_.find(id);
   if (found != logs_.end()) {
     Log& log = found->second;
+    scope.first = log.first_segment;
     if (!is_starting_) {
       retire(log, 0, UINT64_MAX);
     }
@@ -344,7 +353,7 @@ void Ledger::drop_log(std::uint64_t id, Place place) {
     log_bytes_ -= log.counted_bytes;
     logs_.erase(found);
   }
-  bury(place);
+  bury(place, scope);
 }
 
 void Ledger::forget_tombstone(Place place) {
@@ -380,6 +389,12 @@ bool Ledger::note_erase(const Record& record, Place place) {
   if (at >= place || record.sequence == 0 || record.term < head_bytes ||
       record.term > UINT32_MAX - at.offset) {
     return false;
+  }
+  if (record.index == 0) {  // see erasure_mark()
+    while (!erasures_.empty() && erasures_.begin()->first < unpacked(record.sequence)) {
+      forget_erasure(erasures_.begin()->first);
+    }
+    return true;
   }
   const auto bytes = static_cast<std::uint32_t>(record.term);
   const auto segment = segments_.all().find(at.segment);
@@ -429,7 +444,7 @@ bool Ledger::note(const Contents& contents) {
   contents_.messages.reserve(contents.messages.size());
   contents_.others.reserve(contents.others.size());
   for (const Contents::Entries& each : contents.entries) {
-    Log& log = logs_[each.log];
+    Log& log = log_with_record(each.log, contents.segment);
     if (each.last_index < each.first_index || each.last_index >= term_mask) {
       return false;
     }
@@ -441,7 +456,7 @@ bool Ledger::note(const Contents& contents) {
     log.last_segment = contents.segment;
   }
   for (const auto& [id, run] : contents.messages) {
-    Log& log = logs_[id];
+    Log& log = log_with_record(id, contents.segment);
     if (run.first == 0 || run.last < run.first || run.last >= term_mask) {
       return false;
     }
@@ -563,9 +578,9 @@ void Ledger::count_memory(Log& log) {
 std::uint64_t Ledger::memory_bytes() const {
   constexpr std::uint64_t bytes_per_segment = 128;
   constexpr std::uint64_t bytes_per_tombstone = 24;
-  constexpr std::uint64_t bytes_per_erasure = 80;
   return log_bytes_ + retired_bytes_ + segments_.all().size() * bytes_per_segment +
-         tombstones_.size() * bytes_per_tombstone + erasures_.size() * bytes_per_erasure;
+         tombstones_.size() * bytes_per_tombstone + erasures_.size() * bytes_per_erasure +
+         contents_.others.capacity() * sizeof(Contents::Other);
 }
 
 }  // namespace rubus

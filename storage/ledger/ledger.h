@@ -42,6 +42,16 @@ struct Erasure {
   std::uint64_t entry = 0;    // the one that brought it: a checkpoint has to cover it first
 };
 
+// Says that all erasures whose words lie before `end` are finished, or were said again. To earlier
+// releases it is an erasure in a segment that no longer exists.
+inline Record erasure_mark(Place end) {
+  Record mark;
+  mark.kind = RecordKind::erase;
+  mark.term = head_bytes;
+  mark.sequence = packed(end);
+  return mark;
+}
+
 struct Log {
   struct PendingPart {  // until the commit
     RecordKind kind;
@@ -74,9 +84,10 @@ struct Log {
   // The frame that last took an entry, and where that says how far the log reaches in it.
   std::uint64_t frame = 0;
   std::size_t mark = 0;
-  std::size_t noted_entries = 0;   // number in the contents of the segment
-  std::uint32_t last_segment = 0;  // with an entry
-  Place turned_back;               // where entries or messages were not above those before; else 0
+  std::size_t noted_entries = 0;             // number in the contents of the segment
+  std::uint32_t first_segment = UINT32_MAX;  // no earlier one has a record of it
+  std::uint32_t last_segment = 0;            // with an entry
+  Place turned_back;  // where entries or messages were not above those before; else 0
   std::unique_ptr<SharedLog> shared;  // null: a log of one node
   std::uint64_t counted_bytes = 0;    // its share of Ledger::memory_bytes()
 
@@ -89,6 +100,8 @@ struct Log {
 
 class Ledger {
  public:
+  static constexpr std::uint64_t bytes_per_erasure = 80;
+
   using Logs = SortedMap<std::uint64_t, Log>;
   Log* find(std::uint64_t log);
   Logs& logs() { return logs_; }
@@ -153,6 +166,7 @@ class Ledger {
   static std::uint64_t next_sum(const Log& log);  // with the pending parts
 
  private:
+  Log& log_with_record(std::uint64_t id, std::uint32_t segment);
   void note_run(std::uint64_t id, Log& log, const Stretch& run, Place window);
   bool note_skipped(const Record& record, Place place);
   void note_span(Log& log, std::uint32_t segment, std::uint64_t last_index, bool has_entries);

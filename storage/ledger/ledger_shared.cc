@@ -14,7 +14,7 @@ SharedLog& Ledger::share(Log& log) {
 }
 
 bool Ledger::note_vote(const Record& record, Place place) {
-  SharedLog& shared = share(logs_[record.log]);
+  SharedLog& shared = share(log_with_record(record.log, place.segment));
   segments_.use(place.segment, 1, head_bytes);
   if (shared.vote_place.segment != 0) {
     segments_.release(shared.vote_place.segment, 1, head_bytes);
@@ -32,7 +32,7 @@ bool Ledger::note_vote(const Record& record, Place place) {
 
 bool Ledger::note_cut(const Record& record, Place place) {
   bury(place);
-  Log& log = logs_[record.log];
+  Log& log = log_with_record(record.log, place.segment);
   SharedLog& shared = share(log);
   const bool is_new = record.sequence == 0;
   if (is_new) {
@@ -83,7 +83,7 @@ bool Ledger::note_freed(const Record& record, Place place) {
     return false;
   }
   bury(place);
-  Log& log = logs_[record.log];
+  Log& log = log_with_record(record.log, place.segment);
   SharedLog& shared = share(log);
   const bool is_new = record.term == 0;
   if (is_new) {

@@ -2,6 +2,8 @@
 // dropped, whenever the power goes; and nobody else is hurt.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "tests/storage/store_world.h"
 
 namespace rubus::test {
@@ -108,6 +110,75 @@ TEST(Erase, many_messages_share_their_syncs_and_one_compaction) {
   for (const Text& each : gone) {
     ASSERT_FALSE(world.is_on_disk(*each));
   }
+  EXPECT_EQ(world.trouble(), "");
+}
+
+std::size_t count_reads_of_a_start(StoreWorld& world) {
+  std::size_t reads = 0;
+  world.listener = [&](const std::string& line) {
+    reads += line.starts_with("    read ") ? 1U : 0U;
+  };
+  world.crash(true, 0);
+  world.listener = nullptr;
+  return reads;
+}
+
+TEST(Erase, a_start_does_not_repeat_finished_erasures) {
+  constexpr std::size_t count = 1000;
+  StoreSettings settings = small_store();
+  settings.segment_bytes = 4U << 20U;  // so that nothing is compacted
+  StoreWorld world(1, settings);
+  erase_many(world, count);
+  world.settle();
+  EXPECT_LT(count_reads_of_a_start(world), count / 2);  // each repeated erasure is a read
+  EXPECT_EQ(world.trouble(), "");
+}
+
+TEST(Erase, a_restart_does_not_multiply_unfinished_erasures) {
+  constexpr std::size_t count = 1000;
+  StoreSettings settings = small_store();
+  settings.segment_bytes = 4U << 20U;
+  settings.erasures_max = count + 300;  // a mark follows every 256
+  StoreWorld world(1, settings);
+  const std::vector<Text> gone = erase_many(world, count);
+  world.listener = [](const std::string& line) {
+    EXPECT_FALSE(line.contains("too many erasures"));
+  };
+  for (std::size_t step = 0; step < count; ++step) {
+    world.finish_step(milliseconds(10));
+    world.let_disk_work(1);
+  }
+  ASSERT_TRUE(world.is_on_disk(*gone[count - 1]));
+  world.crash(true, 0);
+  EXPECT_TRUE(
+      std::ranges::none_of(gone, [&](const Text& each) { return world.is_on_disk(*each); }));
+  EXPECT_EQ(world.trouble(), "");
+}
+
+TEST(Erase, the_store_reports_too_many_until_they_are_finished) {
+  StoreSettings settings = small_store();
+  settings.erasures_max = 50;
+  StoreWorld world(1, settings);
+  erase_many(world, 60);
+  world.finish_step({});
+  EXPECT_TRUE(world.has_too_many_erasures());
+  world.settle();
+  EXPECT_FALSE(world.has_too_many_erasures());
+}
+
+TEST(Erase, a_stop_does_not_wait_for_unfinished_erasures) {
+  StoreWorld world(1, small_store());
+  const std::vector<Text> gone = erase_many(world, 1000);
+  world.store().stop();
+  int steps = 0;
+  for (world.finish_step({}); world.store().has_unwritten(); ++steps) {
+    world.let_disk_work(1);
+    world.finish_step(milliseconds(100));
+  }
+  EXPECT_LT(steps, 100);
+  world.crash(false, 0);
+  EXPECT_TRUE(
+      std::ranges::none_of(gone, [&](const Text& each) { return world.is_on_disk(*each); }));
   EXPECT_EQ(world.trouble(), "");
 }
 

@@ -292,5 +292,33 @@ TEST(LedgerMemory, a_part_in_a_lasting_segment_stays_deleted) {
   EXPECT_EQ(bare.restart(), (std::map<std::uint64_t, std::string>{{0, "root"}}));
 }
 
+TEST(Tombstones, of_deleted_logs_end_although_an_old_segment_stays) {
+  StoreWorld world(1, small_store());
+  world.save_when_wanted();
+  world.open();
+  world.append(1, 1000, true, true, 100);
+  world.settle();
+  const auto live_bytes = [&world] {
+    std::uint64_t bytes = 0;
+    for (const auto& [number, use] : world.store().segments().all()) {
+      bytes += use.live_bytes;
+    }
+    return bytes;
+  };
+  const std::uint64_t before = live_bytes();
+  constexpr std::uint64_t logs = 600;
+  for (std::uint64_t log = 2; log < 2 + logs; ++log) {
+    world.open();
+    world.append(log, 3000, true, true);
+    world.drop_log(log);
+    world.settle();
+    if (log % 200 == 0) {
+      world.crash(true, 0);
+    }
+  }
+  EXPECT_LT(live_bytes(), before + logs * head_bytes / 4);
+  EXPECT_EQ(world.trouble(), "");
+}
+
 }  // namespace
 }  // namespace rubus::test

@@ -71,6 +71,9 @@ struct Say {
   std::string operator()(const BacklogChanged& it) const {
     return it.is_high ? "backlog" : "no backlog";
   }
+  std::string operator()(const ErasuresChanged& it) const {
+    return it.is_full ? "too many erasures" : "few erasures";
+  }
   std::string operator()(const LogFound& it) const {
     return line("found log", it.log, it.checkpoint, it.parts.size());
   }

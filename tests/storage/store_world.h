@@ -71,6 +71,7 @@ class StoreWorld {
     told_.clear();
   }
   bool is_full() const { return is_full_; }
+  bool has_too_many_erasures() const { return has_too_many_erasures_; }
   bool is_refused() const { return is_refused_; }
   std::size_t lost_logs() const { return lost_.size(); }
   std::size_t damaged_messages() const { return damaged_; }
@@ -154,6 +155,7 @@ class StoreWorld {
   void on(const CheckpointRead& event);
   void on(const PartsRead& event);
   void on(const BacklogChanged& /*event*/) {}
+  void on(const ErasuresChanged& event) { has_too_many_erasures_ = event.is_full; }
   void on(const CheckpointWanted& event);
   void on(const SpaceChanged& event);
   void on(const StoreFailed& event);
@@ -217,6 +219,7 @@ class StoreWorld {
   bool is_wanted_ = false;  // a checkpoint
   std::string trouble_;
   std::vector<std::size_t> counts_;
+  bool has_too_many_erasures_ = false;
 };
 
 }  // namespace rubus::test

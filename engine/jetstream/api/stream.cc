@@ -248,7 +248,10 @@ bool try_delete(ApiCall& call, StreamHost& home, const MessageDeleteRequest& req
   if (!stream.messages().load_for_removal(request.sequence)) {
     return false;
   }
-  if (home.writer().remove_message(request.sequence, !request.no_erase)) {
+  if (!request.no_erase && call.context.has_too_many_erasures &&
+      stream.config().storage == StorageKind::file && stream.messages().has(request.sequence)) {
+    call.refuse(api_errors::too_many_erasures);
+  } else if (home.writer().remove_message(request.sequence, !request.no_erase)) {
     call.answer(&home, [](JsonWriter& json) { json.truth("success", true); });
   } else if (stream.config().storage == StorageKind::memory ||
              (request.sequence >= stream.messages().first() &&

@@ -131,8 +131,9 @@ struct JetStreamContext {
   std::optional<std::uint64_t> closed_gate;  // of the long WaitQueue that was entered last
   const WaitQueue<WaitingStep>* own_messages = nullptr;  // from the engine to JetStream
   bool is_disk_full = false;
-  bool has_queued_requests = false;  // that have not reached their stream yet
-  Instant serving_since;             // the logs were read
+  bool has_too_many_erasures = false;  // see ErasuresChanged
+  bool has_queued_requests = false;    // that have not reached their stream yet
+  Instant serving_since;               // the logs were read
 
   // For Transfers: streams with `is_restoring` that this server has begun to lead. Without a client
   // the restore was interrupted.
