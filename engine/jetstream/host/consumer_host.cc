@@ -390,18 +390,12 @@ bool ConsumerHost::on_timer() {
   return is_used;
 }
 
-void ConsumerHost::keep_clients_informed() {
-  if (!is_shut_down_ && !config().feeds_stream()) {
+// Not to a push consumer: nats.js would end a listing, and a mirror would seem to have caught up.
+void ConsumerHost::keep_pulls_informed() {
+  if (!is_shut_down_) {
     pulls_.on_timer();
-    push_.on_timer();
-    wake_at(next_status_due());
+    wake_at(pulls_.next_status_due());
   }
-}
-
-// A mirror or source would take a heartbeat to mean that it has caught up, or has stalled.
-Instant ConsumerHost::next_status_due() const {
-  return config().feeds_stream() ? Instant::never()
-                                 : std::min(pulls_.next_status_due(), push_.next_due());
 }
 
 void ConsumerHost::wake_at(Instant due) {
@@ -461,7 +455,7 @@ void ConsumerHost::pump() {
   if (!home_.serves() || home_.is_paused() || is_shut_down_) {
     agenda_.activate(consumer_->number());
     if (home_.leads() && !is_shut_down_) {
-      wake_at(next_status_due());
+      wake_at(pulls_.next_status_due());
     }
     return;
   }

@@ -62,7 +62,7 @@ class ConsumerHost {
   // Returns false once it has been unused for its inactive_threshold.
   bool on_timer();
   // In place of on_timer() while the leader cannot deliver: sends timeouts and heartbeats.
-  void keep_clients_informed();
+  void keep_pulls_informed();
   Instant next_due() const;
   // This server has become the leader, or is no longer.
   void begin_serving();
@@ -109,7 +109,6 @@ class ConsumerHost {
   bool may_have_unseen_client() const;
   void on_configured();
   void record_and_await_commit(const ConsumerEvent& event);
-  Instant next_status_due() const;
   void wake_at(Instant due);
   void log_endless_pulls();
   void note_activity();

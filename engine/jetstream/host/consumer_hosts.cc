@@ -118,10 +118,10 @@ void ConsumerHosts::on_timer() {
   }
 }
 
-void ConsumerHosts::keep_clients_informed() {
+void ConsumerHosts::keep_pulls_informed() {
   consumers_.agenda().activate_due(context_.step.now);
   consumers_.agenda().visit_active([this](std::uint32_t number) {
-    find(number)->keep_clients_informed();
+    find(number)->keep_pulls_informed();
     return false;
   });
   replica_.wake_at(next_due());

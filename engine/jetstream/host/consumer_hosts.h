@@ -64,7 +64,7 @@ class ConsumerHosts {
   // Also visits those that are due, and deletes those that have passed their inactive threshold.
   void on_timer();
   // In its place while the leader cannot deliver.
-  void keep_clients_informed();
+  void keep_pulls_informed();
   Instant next_due() const { return consumers_.agenda().next_due(); }
 
  private:

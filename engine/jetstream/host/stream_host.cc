@@ -301,7 +301,7 @@ void StreamHost::on_timer() {
   run_sources();
   if (!serves()) {
     if (leads() && !stream().config().is_restoring) {
-      consumers_.keep_clients_informed();
+      consumers_.keep_pulls_informed();
     } else if (replica_.has_leader_role() && !log().may_append()) {
       replica_.wake_at(context_.step.now + milliseconds(100));  // a leadership transfer may fail
     }

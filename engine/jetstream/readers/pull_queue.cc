@@ -407,24 +407,27 @@ void PullQueue::take_all(std::vector<WaitingPull>& taken, bool keeps_pin) {
   }
 }
 
-std::vector<std::string> PullQueue::list_endless() const {
-  std::vector<std::string> replies;
+std::vector<PullQueue::Inbox> PullQueue::list_endless() const {
+  std::vector<Inbox> inboxes;
   for (const auto& pull : pulls_) {
     if (is_endless(pull->request)) {
-      replies.push_back(pull->reply);
+      inboxes.emplace_back(pull->reply, pull->focus);
     }
   }
-  return replies;
+  return inboxes;
 }
 
-bool PullQueue::end_missing(std::string_view reply) {
+// The route to a leader that hangs or has lost its power still shows the subscription.
+bool PullQueue::end_missing(const Inbox& inbox) {
   Pull pull;
-  pull.reply = reply;
-  const bool is_present = requester(pull) != nullptr;
-  if (is_present) {
-    send_status(reply, "409 Leadership Change");
+  pull.reply = inbox.reply;
+  pull.focus = inbox.focus;
+  const MatchResult* const match = requester(pull);
+  if (match == nullptr || Delivery::has_only_paused_readers(*match)) {
+    return false;
   }
-  return is_present;
+  send_status(inbox.reply, "409 Leadership Change");
+  return true;
 }
 
 void PullQueue::end_all(std::string_view status, bool with_remainder) {

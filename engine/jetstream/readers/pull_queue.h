@@ -35,6 +35,13 @@ class PullQueue {
     const MatchResult* present = nullptr;
     std::uint64_t present_at = 0;
   };
+  // What the next leader needs to end a request.
+  struct Inbox {
+    std::string reply;
+    Focus focus = Focus::any;
+
+    friend auto operator<=>(const Inbox&, const Inbox&) = default;
+  };
   // The client that gets all messages under `priority_policy: pinned_client`.
   struct Pin {
     std::string id;  // empty: none
@@ -94,9 +101,9 @@ class PullQueue {
 
   // For EndlessPulls. True if such a request has arrived since the last call, and any still waits.
   bool take_new_endless() { return std::exchange(has_new_endless_, false) && !empty(); }
-  std::vector<std::string> list_endless() const;
+  std::vector<Inbox> list_endless() const;
   // Ends a request that waited at an earlier leader. False while its client is absent.
-  bool end_missing(std::string_view reply);
+  bool end_missing(const Inbox& inbox);
 
  private:
   bool is_known_present(const Pull& pull) const {

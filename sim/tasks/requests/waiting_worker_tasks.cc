@@ -1,5 +1,6 @@
 // A worker's acks and pull requests while its stream is busy, changes its leader or restarts.
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <string>
 #include <vector>
@@ -42,6 +43,7 @@ void acknowledge_during_a_removal(TaskWorld& world) {
   world.wait(milliseconds(500));
   const std::vector<Frame> jobs = world.take_received();
   require(jobs.size() == 4, "a worker does not get its jobs");
+  world.send({next_job, "job", "", "1"});  // so that the leader looks for redeliveries
   world.subscribe("$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.>");
   start_a_long_removal(world);
   if (!is_cumulative) {
@@ -77,13 +79,12 @@ void pull_during_a_removal(TaskWorld& world) {
   require(world.take_received().empty(), "a pull gets a message after its expiry");
 }
 
-// The successor hangs, so the relay holds the pinned client's pulls beyond the pin's timeout.
+// The disks are slow, so the relay holds the pinned client's pulls beyond the pin's timeout.
 void keep_a_pin_during_a_step_down(TaskWorld& world) {
   world.create_stream("A");
-  move_leader(world, "A", 0);
   add_consumer(world, "C",
                R"("ack_policy":"explicit","priority_policy":"pinned_client",)"
-               R"("priority_groups":["g"],"priority_timeout":400000000)");
+               R"("priority_groups":["g"],"priority_timeout":450000000)");
   store_messages(world, "A.job", 1);
   world.subscribe("job");
   world.send({next_job, "job", "", R"({"group":"g","expires":100000000})"});
@@ -94,17 +95,23 @@ void keep_a_pin_during_a_step_down(TaskWorld& world) {
   const std::string pin = jobs[0].raw.substr(jobs[0].raw.find(name) + name.size(), 22);
   world.subscribe("$JS.EVENT.ADVISORY.CONSUMER.UNPINNED.>");
   const auto is_unpinned = [&world] {
-    return std::ranges::any_of(world.take_received(),
-                               [](const Frame& frame) { return frame.subject != "job"; });
+    return std::ranges::any_of(world.take_received(), [](const Frame& frame) {
+      return mentions(frame.subject, "UNPINNED");
+    });
   };
-  for (int tick = 0; tick < 40; ++tick) {
-    world.send({next_job, "job", "", R"({"group":"g","expires":100000000,"id":")" + pin + "\"}"});
-    if (tick == 3) {
-      world.inject({FaultKind::freeze, {2}, {}, 3'000'000, 0});
-      world.send({"$JS.API.STREAM.LEADER.STEPDOWN.A", "ignored", "",
-                  R"({"placement":{"preferred":"node2"}})"});
+  for (Node& node : world.nodes()) {
+    node.slow_disks(milliseconds(100 + draw(world, 200)), world.now() + seconds(12));
+  }
+  const std::string pull = R"({"group":"g","expires":1000000000,"id":")" + pin + "\"}";
+  for (int tick = 0; tick < 300; ++tick) {
+    world.send({"A.other", "ignored", "", "reading"});
+    if (tick % 6 == 0) {
+      world.send({next_job, "job", "", pull});
     }
-    world.wait(milliseconds(200));
+    if (tick % 80 == 20) {
+      world.send({"$JS.API.STREAM.LEADER.STEPDOWN.A", "ignored", "", ""});
+    }
+    world.wait(milliseconds(50));
   }
   require(!is_unpinned(), "a client that keeps pulling loses its pin");
   world.wait(seconds(3));
@@ -145,7 +152,7 @@ void lose_an_endless_pull(TaskWorld& world) {
   world.create_stream("A");
   add_consumer(world, "C", R"("ack_policy":"explicit")");
   move_leader(world, "A", 1);
-  PatientWorker worker(world, 1, "worker");
+  PatientWorker worker(world, 1, "worker.inbox");
   world.wait(seconds(1));
   if (one_in(world, 2)) {  // the followers then know the pull only from a checkpoint
     world.create_stream("O");
@@ -157,11 +164,15 @@ void lose_an_endless_pull(TaskWorld& world) {
     }
     world.wait(seconds(3));
   }
-  const FaultKind kind = one_in(world, 2) ? FaultKind::crash : FaultKind::stop;
+  if (one_in(world, 2)) {
+    world.subscribe("worker.>");  // an onlooker is not the worker
+  }
+  constexpr std::array kinds{FaultKind::crash, FaultKind::power_off, FaultKind::stop};
+  const FaultKind kind = kinds.at(world.random().below(kinds.size()));
   const bool ends_all = kind == FaultKind::stop || one_in(world, 2);
   for (std::uint32_t node = 0; node < 3; ++node) {
     if (ends_all || node == 1) {
-      world.inject({kind, {node}, {}, 2'000'000, 0});
+      world.inject({kind, {node}, {}, 9'000'000, 0});
     }
   }
   world.wait(seconds(10));
@@ -170,9 +181,26 @@ void lose_an_endless_pull(TaskWorld& world) {
   worker.close();
   worker.connect(static_cast<std::uint32_t>(draw(world, 3)));
   store_messages(world, "A.job", 1);
-  world.wait(seconds(5));
+  world.wait(seconds(10));
   worker.read();
   require(worker.jobs + worker.statuses > 0, "a worker waits for ever for a pull that is lost");
+  worker.close();
+}
+
+// The route to the paused leader stays open, and still shows the worker's subscription.
+void leave_a_paused_leader(TaskWorld& world) {
+  world.create_stream("A");
+  add_consumer(world, "C", R"("ack_policy":"explicit")");
+  move_leader(world, "A", 1);
+  PatientWorker worker(world, 1, "worker");
+  world.wait(seconds(1));
+  world.inject({FaultKind::freeze, {1}, {}, 20'000'000, 0});
+  world.wait(seconds(2 + draw(world, 10)));
+  worker.close();
+  worker.connect(2);
+  world.wait(seconds(8));
+  worker.read();
+  require(worker.statuses == 1, "a worker that has left a paused leader gets no status");
   worker.close();
 }
 
@@ -193,7 +221,7 @@ void keep_an_endless_pull(TaskWorld& world) {
     world.wait(seconds(1));
     world.inject({FaultKind::crash, {1}, {}, 1'000'000, 0});
   }
-  world.wait(seconds(8));
+  world.wait(seconds(15));
   store_messages(world, "A.job", 1);
   world.wait(seconds(1));
   for (PatientWorker* const worker : {&served, &waiting}) {
@@ -219,6 +247,7 @@ std::vector<Task> waiting_worker_tasks() {
        .configure = disable_index_cache},
       {.name = "leaders/held_pin", .play = keep_a_pin_during_a_step_down, .nodes = {3}},
       {.name = "leaders/lost_pull", .play = lose_an_endless_pull, .nodes = {3}},
+      {.name = "leaders/lost_pull_paused", .play = leave_a_paused_leader, .nodes = {3}},
       {.name = "leaders/kept_pull", .play = keep_an_endless_pull, .nodes = {3}},
   };
   for (Task& task : tasks) {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -22,7 +21,9 @@ class EndlessPulls {
   EndlessPulls(JetStreamContext& context, StreamReplica& home, Consumer& consumer,
                PullQueue& pulls);
 
-  void on_pull(std::string_view inbox) { std::erase(missing_, inbox); }
+  void on_pull(std::string_view reply) {
+    std::erase_if(missing_, [reply](const Inbox& each) { return each.reply == reply; });
+  }
   // Call before the waiting requests leave for the next leader.
   void on_taking_pulls();
   // The relays begin to repeat the missing requests.
@@ -38,14 +39,16 @@ class EndlessPulls {
   std::uint64_t memory_bytes() const;
 
  private:
-  std::vector<std::string> list_inboxes() const;
-  void record(const std::vector<std::string>& inboxes);
+  using Inbox = PullQueue::Inbox;
+
+  std::vector<Inbox> list_inboxes() const;
+  void record(const std::vector<Inbox>& inboxes);
 
   JetStreamContext& context_;
   StreamReplica& home_;
   Consumer& consumer_;
   PullQueue& pulls_;
-  std::vector<std::string> missing_;
+  std::vector<Inbox> missing_;
   Instant missing_since_ = context_.step.now;
   Instant run_at_;
   bool is_outdated_ = true;  // the log may not list the waiting requests

@@ -21,16 +21,18 @@ std::uint64_t ExpiryGate::settled_until(GatewayId gateway) const {
   return channel->is_confirmed() ? wall - std::min(wall, channel->connect_wait_milliseconds()) : 0;
 }
 
-std::uint64_t ExpiryGate::open_until() const {
-  const Instant now = log_.context.step.now;
+std::uint64_t ExpiryGate::reported_until() const {
   std::uint64_t until = log_.wall_milliseconds();
-  if (!log_.is_dated() || now >= held_since_.value_or(now) + expiry_hold_max) {
-    return until;
-  }
   for (const auto& [gateway, channel] : channels_) {
     until = channel->is_reachable() ? std::min(until, settled_until(gateway)) : until;
   }
-  return now < started_ + channels_open_within ? 0 : until;
+  return log_.context.step.now < started_ + channels_open_within ? 0 : until;
+}
+
+std::uint64_t ExpiryGate::open_until() const {
+  const bool has_given_up = hold_.has_value() && reported_until() < hold_->deadline &&
+                            log_.context.step.now >= hold_->since + expiry_hold_max;
+  return has_given_up || !log_.is_dated() ? log_.wall_milliseconds() : reported_until();
 }
 
 bool ExpiryGate::is_next_deadline_held() const {
@@ -41,11 +43,11 @@ bool ExpiryGate::is_next_deadline_held() const {
 
 void ExpiryGate::run() {
   const Instant now = log_.context.step.now;
-  const SessionTable::Deadlines& deadlines = log_.table.deadlines();
-  if (deadlines.empty() || deadlines.begin()->first > log_.wall_milliseconds()) {
-    held_since_.reset();
-  } else if (now >= probe_at_ && is_next_deadline_held()) {
-    held_since_ = held_since_.value_or(now);
+  if (hold_.has_value() && reported_until() >= hold_->deadline) {
+    hold_.reset();
+  }
+  if (now >= probe_at_ && is_next_deadline_held()) {
+    hold_ = hold_.value_or(Hold{log_.table.deadlines().begin()->first, now});
     probe_at_ = now + expiry_probe_interval;
     for (const auto& [gateway, channel] : channels_) {
       channel->probe();

@@ -23,13 +23,19 @@ class ExpiryGate {
   Instant wake_at() const;
 
  private:
+  struct Hold {
+    std::uint64_t deadline = 0;
+    Instant since;
+  };
+
+  std::uint64_t reported_until() const;
   bool is_next_deadline_held() const;
 
   StateLog& log_;
   const Channels& channels_;
   const Instant started_ = log_.context.step.now;
   Instant probe_at_;
-  std::optional<Instant> held_since_;
+  std::optional<Hold> hold_;  // until the gateways have reported beyond its deadline
 };
 
 }  // namespace rubus::mqtt_state
