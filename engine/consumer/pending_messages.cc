@@ -134,7 +134,6 @@ Instant PendingMessages::last_deadline() const {
   return last;
 }
 
-// The limit is fixed, so that the order of redeliveries does not depend on a step's other work.
 bool PendingMessages::is_suspended(std::uint64_t sequence) const {
   const auto ack = held_acks_.lower_bound(sequence);
   return ack != held_acks_.end() && (ack->first == sequence || config_.has_cumulative_acks());
@@ -166,6 +165,7 @@ void PendingMessages::resume_all_timeouts() {
   }
 }
 
+// The limit is fixed, so that the order of redeliveries does not depend on a step's other work.
 void PendingMessages::collect_due(Instant now) {
   constexpr std::uint64_t scan_work_max = 16'384;
   constexpr std::uint64_t work_per_timeout = 7;
