@@ -63,7 +63,7 @@ class LoadDrawer : SwarmDrawer {
     knobs.disk_us = pick("disk", {200, 2'000, 20'000});
     knobs.peer_latency_us = knob("peer latency", 100, 1'000);
     knobs.peer_socket_bytes = pick("peer socket", {256 * kib, mib, 4 * mib});
-    // As in io/shard/shard_loop.cc and the default configuration.
+    // As in io/shard/ and the default configuration.
     knobs.read_bytes = 256 * kib;
     knobs.batch_limit = 1;
     knobs.write_pieces = 64;

@@ -149,7 +149,7 @@ void ShardShell::close(Socket& socket, CloseCause cause) {
   }
 }
 
-// The size of a read as io/shard/shard_loop.cc chooses it for a busy connection; 0: by segment.
+// The size of a read as SocketReader chooses it for a busy connection; 0: by segment.
 std::size_t ShardShell::read_size(const Socket& socket) const {
   constexpr std::size_t low_memory_bytes = 8192;
   if (knobs_.read_bytes <= 0) {
