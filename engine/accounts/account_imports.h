@@ -23,6 +23,7 @@
 #include "engine/accounts/stream_import.h"
 #include "engine/routing/message_source.h"
 #include "engine/routing/service.h"
+#include "engine/routing/subscription.h"
 #include "engine/seam/options.h"
 #include "engine/wire/rewritten_publish.h"
 
@@ -31,7 +32,6 @@ namespace rubus {
 class Account;
 class AccountImports;
 class Accounts;
-struct Subscription;
 
 struct Shadow {
   std::shared_ptr<const StreamImportRule> rule;
@@ -42,6 +42,13 @@ struct Shadow {
   AccountImports* home = nullptr;
   std::size_t place = 0;  // in the table of its home
 };
+
+// The subscription that a shadow stands for, or else the subscription itself.
+template <class Sub>
+Sub& original_of(Sub* subscription) {
+  return subscription->kind == SubscriptionKind::shadow ? *subscription->shadow->original
+                                                        : *subscription;
+}
 
 class AccountImports {
  public:

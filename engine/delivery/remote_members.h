@@ -10,12 +10,6 @@
 
 namespace rubus {
 
-// The subscription that a shadow stands for, or else the subscription itself.
-inline const Subscription& original_of(const Subscription* subscription) {
-  return subscription->kind == SubscriptionKind::shadow ? *subscription->shadow->original
-                                                        : *subscription;
-}
-
 // Whether its owner is on or behind a paused server.
 inline bool is_paused(const Subscription* subscription) {
   const Subscription& own = original_of(subscription);

@@ -86,8 +86,7 @@ bool pauses_publishers(const FlowControl& flow, const Service& service) {
 // deliveries to another reader must not hold that one up.
 [[gnu::noinline]] bool has_congested_stream(const FlowControl& flow, const MatchResult& wanted) {
   const auto is_congested = [&](const Subscription* each) {
-    const Subscription& own =
-        each->kind == SubscriptionKind::shadow ? *each->shadow->original : *each;
+    const Subscription& own = original_of(each);
     return own.kind == SubscriptionKind::service && pauses_publishers(flow, *own.service) &&
            !has_narrower_reader(wanted, each->focus);
   };

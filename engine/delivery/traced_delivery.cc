@@ -84,8 +84,7 @@ bool has_space_for_trace_header(const StepContext& step, const PublishCommand& p
 
 bool TracedDelivery::to_client(Subscription& matched, const PublishCommand& publish,
                                bool has_room) const {
-  Subscription& own =
-      matched.kind == SubscriptionKind::shadow ? *matched.shadow->original : matched;
+  Subscription& own = original_of(&matched);
   ClientConnection& client = *own.session;
   const std::string_view error =
       has_room ? trace_obstacle(own, publish.subject, source_.client)

@@ -64,8 +64,7 @@ bool peer_reads_paths(const Subscription& subscription) {
 }
 
 bool is_of_closed_connection(const Subscription& subscription) {
-  const Subscription& own =
-      subscription.kind == SubscriptionKind::shadow ? *subscription.shadow->original : subscription;
+  const Subscription& own = original_of(&subscription);
   return own.kind == SubscriptionKind::peer ? !own.peer->is_joined()
                                             : own.session != nullptr && own.session->is_closing();
 }

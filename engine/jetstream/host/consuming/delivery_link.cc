@@ -23,8 +23,7 @@ const PeerLink* link_to_reader(const MatchResult& subscribers) {
   const PeerLink* link = nullptr;
   const auto look_in = [&](const std::vector<Subscription*>& list) {
     for (const Subscription* const each : list) {
-      const Subscription& own =
-          each->kind == SubscriptionKind::shadow ? *each->shadow->original : *each;
+      const Subscription& own = original_of(each);
       if (own.kind == SubscriptionKind::peer && each->focus >= focus &&
           own.peer->kind() != ConnectionKind::sibling) {
         link = own.peer;
