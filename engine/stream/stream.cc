@@ -166,9 +166,10 @@ bool Stream::load_oldest_of_subjects(const MessageView& message,
     const std::uint64_t oldest = messages_.first_of(*subject);
     return messages_.load_result(*subject, oldest) && messages_.load(oldest);
   };
-  const bool compares_sizes = config_.discard == Discard::new_messages &&
-                              config_.max_messages_per_subject > 0 && config_.max_bytes > 0 &&
-                              std::cmp_greater_equal(bytes_ + size_of(message), config_.max_bytes);
+  const bool compares_sizes =
+      config_.discard == Discard::new_messages && config_.max_messages_per_subject > 0 &&
+      config_.max_bytes > 0 &&
+      std::cmp_greater_equal(bytes_ + size_when_stored(message, headers), config_.max_bytes);
   return (!(compares_sizes || config_.allow_schedules) || load_oldest(message.subject)) &&
          (!config_.allow_schedules || load_oldest(headers.scheduler));
 }

@@ -191,6 +191,13 @@ class Stream {
     return static_cast<std::uint32_t>(content + frame);
   }
 
+  // A message must live at least as long as a delete marker, or a watcher could miss both; with a
+  // history of 1 it replaces the marker. Empty if the message keeps its TTL.
+  std::string headers_with_raised_ttl(const MessageView& message,
+                                      const PublishHeaders& headers) const;
+  // size_of() with those headers.
+  std::uint64_t size_when_stored(const MessageView& message, const PublishHeaders& headers) const;
+
   // For checkpoints: everything but the configuration and the table of messages, which saves
   // itself. The tables by sequence are saved in blocks if that is allowed, and else by write().
   struct Block {

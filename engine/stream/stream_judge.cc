@@ -57,6 +57,26 @@ std::optional<ApiError> check_against_earlier_members(
 
 }  // namespace
 
+std::string Stream::headers_with_raised_ttl(const MessageView& message,
+                                            const PublishHeaders& headers) const {
+  // In whole seconds, like every TTL. Otherwise the raised one would have to be raised again.
+  const std::int64_t whole = config_.delete_marker_ttl.nanoseconds / seconds(1).nanoseconds;
+  const Duration least = seconds(whole);
+  if (least == Duration{} || config_.max_messages_per_subject == 1 ||
+      headers.time_to_live.empty() ||
+      read_time_to_live(headers.time_to_live).value_or(least) >= least) {
+    return {};
+  }
+  return replace_header(message.headers(), "Nats-TTL",
+                        number_text(static_cast<std::uint64_t>(whole)));
+}
+
+std::uint64_t Stream::size_when_stored(const MessageView& message,
+                                       const PublishHeaders& headers) const {
+  const std::size_t raised = headers_with_raised_ttl(message, headers).size();
+  return size_of(message) + raised - (raised == 0 ? 0 : message.header_size);
+}
+
 std::optional<ApiError> Stream::check_seal_and_size(const MessageView& message) const {
   if (config_.is_sealed) {
     return api_errors::stream_sealed;
@@ -143,7 +163,7 @@ std::optional<ApiError> Stream::judge_batch(const std::deque<BatchMember>& membe
     headers.message_id = {};
     PublishVerdict verdict = judge(member.view, headers);
     const bool is_refused = verdict.kind == PublishVerdict::Kind::refuse;
-    bytes += size_of(member.view);
+    bytes += size_when_stored(member.view, headers);
     ++last;
     if (!is_refused || verdict.error.error_code == api_errors::store_failed.error_code) {
       if (auto error = judge_total(config_, messages_.messages() + last - last_sequence(), bytes)) {
@@ -288,7 +308,8 @@ std::optional<ApiError> Stream::judge_room(const MessageView& message,
   if (config_.discard != Discard::new_messages) {
     return std::nullopt;
   }
-  const std::uint64_t bytes = bytes_ + size_of(message);
+  const std::uint64_t size = size_when_stored(message, headers);
+  const std::uint64_t bytes = bytes_ + size;
   if (config_.max_messages_per_subject > 0) {
     const StreamSubject* const subject = messages_.subjects().find(message.subject);
     if (subject != nullptr &&
@@ -300,7 +321,7 @@ std::optional<ApiError> Stream::judge_room(const MessageView& message,
       if (!load_for(message, headers)) {
         return api_errors::too_many_requests;  // for a caller that cannot wait for the page
       }
-      const bool grows = size_of(message) > messages_.size_bound(messages_.first_of(*subject));
+      const bool grows = size > messages_.size_bound(messages_.first_of(*subject));
       return judge_total(config_, 0, grows ? bytes : 0);
     }
   }

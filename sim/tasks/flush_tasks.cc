@@ -170,7 +170,7 @@ void deliver_into_a_slow_stream(TaskWorld& world) {
 void lifetime_ends_before_commit(TaskWorld& world) {
   const bool has_markers = one_in(world, 2);
   world.create_stream("S", std::string(R"(,"max_age":1000000000)") +
-                               (has_markers ? R"(,"subject_delete_marker_ttl":1000000000)" : ""));
+                               (has_markers ? R"(,"subject_delete_marker_ttl":1500000000)" : ""));
   world.subscribe("watch");
   world.api("CONSUMER.CREATE.S.W",
             R"({"stream_name":"S","config":{"deliver_subject":"watch","ack_policy":"none"}})");

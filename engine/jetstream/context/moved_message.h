@@ -32,7 +32,8 @@ inline PublishVerdict judge_moved(const Stream& stream, const MessageView& messa
   const StreamConfig& config = stream.config();
   const std::uint64_t kept = config.discard == Discard::new_messages ? stream.bytes() : 0;
   if (verdict.kind == PublishVerdict::Kind::store && config.max_bytes > 0 &&
-      kept + stream.size_of(message) > static_cast<std::uint64_t>(config.max_bytes)) {
+      kept + stream.size_when_stored(message, headers) >
+          static_cast<std::uint64_t>(config.max_bytes)) {
     return {PublishVerdict::Kind::refuse, 0,
             api_errors::store_failed.with("maximum bytes exceeded")};
   }

@@ -16,25 +16,6 @@ namespace {
 
 constexpr std::uint64_t sweep_checks_per_entry = 1024;
 
-// A message must live at least as long as a delete marker, or a watcher could miss both; with a
-// history of 1 it replaces the marker. Returns the body with the longer TTL, or an empty string if
-// the message needs no change.
-std::string with_raised_ttl(const StreamConfig& config, const MessageView& message,
-                            const PublishHeaders& headers) {
-  const Duration least = config.delete_marker_ttl;
-  if (least == Duration{} || config.max_messages_per_subject == 1) {
-    return {};
-  }
-  const std::optional<Duration> own = read_time_to_live(headers.time_to_live);
-  if (!own.has_value() || *own >= least) {
-    return {};
-  }
-  const auto whole = static_cast<std::uint64_t>(least.nanoseconds / seconds(1).nanoseconds);
-  return replace_header(message.headers(), "Nats-TTL", number_text(whole))
-      .append(message.payload())
-      .append("\r\n");
-}
-
 }  // namespace
 
 void StreamWriter::correct_times() {
@@ -123,13 +104,13 @@ std::uint64_t StreamWriter::store_one(const MessageView& message, const PublishH
 // False if the message keeps its TTL, and is not stored yet.
 [[gnu::noinline]] bool StreamWriter::store_with_raised_ttl(const MessageView& message,
                                                            const PublishHeaders& headers) {
-  const std::string body = with_raised_ttl(state_.stream().config(), message, headers);
+  std::string body = state_.stream().headers_with_raised_ttl(message, headers);
   if (body.empty()) {
     return false;
   }
   MessageView raised = message;
-  raised.header_size = static_cast<std::uint32_t>(body.size() - message.payload().size() - 2);
-  raised.body = body;
+  raised.header_size = static_cast<std::uint32_t>(body.size());
+  raised.body = body.append(message.body.substr(message.header_size));
   store_one(raised, read_publish_headers(raised.headers()), nullptr);
   return true;
 }

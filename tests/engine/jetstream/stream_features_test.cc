@@ -45,6 +45,32 @@ class StreamFeatures : public testing::Test {
   RestartableStage stage;
 };
 
+TEST_F(StreamFeatures, a_raised_ttl_evicts_nothing_from_a_stream_that_discards_new_messages) {
+  const std::string batch =
+      "Nats-Batch-Id: b\r\nNats-Batch-Sequence: 1\r\nNats-Batch-Commit: 1\r\n";
+  for (const std::string& headers : {std::string("Nats-TTL: 60"), batch + "Nats-TTL: 60"}) {
+    // Both messages fit as they are sent, to the byte.
+    stage->add_stream("S", R"(,"discard":"new","allow_atomic":true,"allow_rollup_hdrs":true,)"
+                           R"("subject_delete_marker_ttl":86400000000000,"max_bytes":)" +
+                               std::to_string(36 + 51 + headers.size()));
+    stage->ask("S.a", "old");
+    EXPECT_TRUE(has(put("S.b", headers), "maximum bytes exceeded"));
+    EXPECT_TRUE(has(info(), R"("messages":1,"bytes":36,"first_seq":1,)"));
+    stage->ask("$JS.API.STREAM.DELETE.S", "");
+  }
+}
+
+TEST_F(StreamFeatures, a_marker_ttl_may_have_a_fraction_of_a_second) {
+  stage->add_stream("S", R"(,"subject_delete_marker_ttl":2500000000)");
+  put("S.a", "Nats-TTL: 1");
+  stage.wait(milliseconds(1500));
+  EXPECT_TRUE(has(info(), R"("last_seq":1,)"));
+  stage.wait(seconds(1));
+  EXPECT_TRUE(has(info(), R"("first_seq":2,)"));
+  stage.wait(seconds(3));
+  EXPECT_TRUE(has(info(), R"("messages":0,)"));
+}
+
 TEST_F(StreamFeatures, a_counter_continues_from_the_last_message_that_remains) {
   stage->add_stream("S", R"(,"allow_msg_counter":true)");
   put("S.a", "Nats-Incr: 5");

@@ -120,13 +120,21 @@ bool CopyWriter::is_ahead_of(const QueuedCopy& copy) const {
 
 bool CopyWriter::waits_for_purge(const QueuedCopy& copy) {
   const Stream& stream = replica_.stream();
-  if (!stream.config().allow_counters || stream.trims().empty()) {
+  const StreamConfig& config = stream.config();
+  if (stream.trims().empty() || (!config.allow_counters && config.max_messages_per_subject <= 0)) {
     return false;
   }
   const StreamSubject* const subject =
       stream.messages().subjects().find(admission_.stored_subject(transform(copy.message.subject)));
-  return subject != nullptr &&
-         (stream.trims().empties(*subject) || stream.trims().counts_for_keep(subject->name()));
+  if (subject == nullptr) {
+    return false;
+  }
+  // A purge with `keep` would keep an older message in place of the one that this replaces.
+  const bool is_counted = stream.trims().counts_for_keep(subject->name());
+  return config.allow_counters
+             ? is_counted || stream.trims().empties(*subject)
+             : is_counted &&
+                   std::cmp_greater_equal(subject->messages, config.max_messages_per_subject);
 }
 
 std::optional<ApiError> CopyWriter::store(const QueuedCopy& copy) {
@@ -205,6 +213,10 @@ std::optional<ApiError> CopyWriter::admit_and_store(const QueuedCopy& copy) {
   }
   if (verdict.kind == PublishVerdict::Kind::refuse) {
     return std::move(verdict.error);
+  }
+  if (auto error =
+          headers.time_to_live.empty() ? std::nullopt : stream.judge_room(message, headers)) {
+    return error;  // the stream may raise that TTL
   }
   const bool keeps_id =
       !headers.message_id.empty() && stream.config().duplicate_window > Duration();
