@@ -40,6 +40,7 @@ class FastBatches {
     std::uint64_t next_word = 1;
     std::uint64_t told = 0;  // sequence of the last word
     Instant until;
+    bool began_trim = false;  // by a large rollup
   };
 
   FastBatches(const JetStreamContext& context, const StreamConfig& config)

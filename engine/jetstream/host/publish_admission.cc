@@ -304,9 +304,9 @@ void PublishAdmission::process(const PublishCommand& publish) {
   const Result result = is_counter()
                             ? store_increment(message, headers)
                             : validate_and_store(message, headers, source, is_letter || is_copy);
-  if (stream_.config().durability == Durability::replicated &&
-      dead_letter_hops(message.headers()) > 0) {
-    host_.writer().require_disks();  // the reply lets another stream drop its copy
+  if ((stream_.config().durability == Durability::replicated || stream_.config().is_async) &&
+      (is_letter || dead_letter_hops(message.headers()) > 0)) {
+    replies_.require_disks();  // the reply lets another stream drop its copy
   }
   const bool may_repeat_rollup = trims > 0 && result.kind == PublishVerdict::Kind::duplicate &&
                                  !headers.rollup.empty() && host_.admits_trim_waiters();
@@ -478,15 +478,8 @@ void PublishAdmission::publish_atomic(const MessageView& message, const PublishH
       host_.writer().remove_if_unneeded(last - members.size() + 1 + at);
     }
   }
-  if (stream_.trims().size() > trims) {
-    const auto done = [this, to = std::string(reply), last, id = std::string(headers.batch_id),
-                       count = members.size()](std::uint64_t) {
-      replies_.confirm_batch(to, last, id, count);
-    };
-    host_.after_trim(stream_.trims().back(), done, reply.size());
-  } else {
-    replies_.confirm_batch(reply, last, headers.batch_id, members.size());
-  }
+  replies_.confirm_batch(reply, last, headers.batch_id, members.size(),
+                         stream_.trims().size() > trims);
 }
 
 void PublishAdmission::publish_fast(const FastBatches::Request& request, const MessageView& message,
@@ -505,7 +498,7 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
     replies_.answer(reply, FastBatches::word(*batch));
   }
   const auto end = [&](std::uint64_t count) {
-    replies_.confirm_batch(reply, batch->last, request.batch, count);
+    replies_.confirm_batch(reply, batch->last, request.batch, count, batch->began_trim);
     fast_batches_.end(request.batch);
   };
   const auto ends_by = [&](std::string_view report, std::uint64_t count) {
@@ -551,14 +544,17 @@ void PublishAdmission::publish_fast(const FastBatches::Request& request, const M
   if (!headers.message_id.empty()) {
     marked.emplace(headers).is_in_fast_batch = true;
   }
-  answer_fast(request, *batch, store(message, marked ? *marked : headers, source), is_new, reply);
+  const std::size_t trims = stream_.trims().size();
+  const Result result = store(message, marked ? *marked : headers, source);
+  batch->began_trim = batch->began_trim || stream_.trims().size() > trims;
+  answer_fast(request, *batch, result, is_new, reply);
 }
 
 void PublishAdmission::answer_fast(const FastBatches::Request& request, FastBatches::Batch& batch,
                                    const Result& result, bool is_first, std::string_view reply) {
   using Operation = FastBatches::Operation;
   const auto end = [&](std::uint64_t count) {
-    replies_.confirm_batch(reply, batch.last, request.batch, count);
+    replies_.confirm_batch(reply, batch.last, request.batch, count, batch.began_trim);
     fast_batches_.end(request.batch);
   };
   if (result.kind == PublishVerdict::Kind::refuse) {

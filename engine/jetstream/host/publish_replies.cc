@@ -11,9 +11,15 @@ namespace rubus {
 PublishReplies::PublishReplies(JetStreamContext& context, StreamReplica& host)
     : context_(context), host_(host) {}
 
+void PublishReplies::require_disks() {
+  host_.writer().require_disks();
+  needs_disk_until_ = host_.log().last();
+}
+
 void PublishReplies::answer(std::string_view reply, std::string_view text) {
   // While the stream moves it has followers, and another leader may truncate its log.
-  if (host_.stream().config().is_async && !host_.log().has_followers()) {
+  if (host_.stream().config().is_async && !host_.log().has_followers() &&
+      host_.log().durable() >= needs_disk_until_) {
     context_.post.send(host_.account(), reply, text);
   } else {
     host_.answer(reply, text);
@@ -44,12 +50,19 @@ void PublishReplies::confirm(std::string_view reply, std::uint64_t sequence,
 }
 
 void PublishReplies::confirm_batch(std::string_view reply, std::uint64_t sequence,
-                                   std::string_view id, std::uint64_t count) {
+                                   std::string_view id, std::uint64_t count, bool began_trim) {
   std::string more = ",\"batch\":";
   append_json_string(more, id);
   more.append(",\"count\":");
   append_number(more, count);
-  confirm(reply, sequence, more);
+  if (began_trim && !host_.stream().trims().empty()) {
+    const auto done = [this, to = std::string(reply), sequence, more](std::uint64_t) {
+      confirm(to, sequence, more);
+    };
+    host_.after_trim(host_.stream().trims().back(), done, reply.size() + more.size());
+  } else {
+    confirm(reply, sequence, more);
+  }
 }
 
 void PublishReplies::refuse(std::string_view reply, const ApiError& error) {
