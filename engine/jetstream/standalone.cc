@@ -90,9 +90,10 @@ void Standalone::on_stream_changed(LogId /*log*/) {
   }
 }
 
+// A memory stream has none. Its index is compacted instead, and cannot be saved after that.
 void Standalone::request_checkpoints() {
   for (const auto& [number, host] : streams_.all()) {
-    if (host->has_news_for_checkpoint()) {
+    if (!host->log().is_in_memory() && host->has_news_for_checkpoint()) {
       checkpoints_due_.insert(host->log_id());
     }
   }
