@@ -191,6 +191,9 @@ void Consumer::deliver(const NextMessage& message, const EventTime& time) {
     const std::optional<PendingMessage> before = find_pending(message.sequence);
     ensure(before.has_value(), "what is handed out again is pending");
     pending_.put({message.sequence, before->consumer_sequence, message.deliveries}, time);
+    if (leaving().contains(message.sequence)) [[unlikely]] {  // sent by a leader up to 0.2.0
+      pending_.stop_timer(message.sequence);
+    }
     return;
   }
   if (deferred_.empty() || !deferred_.take(message.sequence)) {
@@ -328,7 +331,7 @@ void Consumer::apply(const ConsumerEvent& event, const EventTime& time) {
   switch (event.kind) {
     case ConsumerEvent::Kind::nak:
     case ConsumerEvent::Kind::in_progress:
-      if (message.has_value()) {
+      if (message.has_value() && !leaving().contains(event.sequence)) {  // its timer stays stopped
         const bool is_nak = event.kind == ConsumerEvent::Kind::nak;
         message->nak_delay = is_nak ? std::optional(Duration{event.value}) : std::nullopt;
         pending_.put(*message, time);

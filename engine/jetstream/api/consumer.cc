@@ -247,8 +247,9 @@ void make(ApiCall& call, const ConsumerAddress& address) {
     return;
   }
   ConsumerConfig& config = request.config;
+  std::string feed_name;
   if (config.is_direct && config.is_sourcing && !config.name.empty()) {
-    remove_former_feed(*home, config.name);
+    feed_name = config.name;
     adapt_sourcing_request(config, home->stream().config().retention,
                            call.context.tokens.token(made_up_name_size));
   }
@@ -280,6 +281,7 @@ void make(ApiCall& call, const ConsumerAddress& address) {
       call.refuses(check_work_queue_rules(*home, name, config))) {
     return;
   }
+  remove_former_feed(*home, feed_name);
   log_changed_settings(call.context, *home, name, {}, config.settings);
   ConsumerHost& host = home->consumers().add(std::move(name), std::move(request.config));
   home->log().charge_consumer(host.count_memory());

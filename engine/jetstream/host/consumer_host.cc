@@ -151,7 +151,8 @@ void ConsumerHost::update(ConsumerConfig changed) {
   if (changed.deliver_subject != config().deliver_subject && !changed.is_sourcing) {
     push_.reset_flow();
     for (const PendingMessage& message : saved_position(*consumer_).pending) {
-      if (!message.nak_delay.has_value() && changed.ack_policy != AckPolicy::flow_control) {
+      if (!message.nak_delay.has_value() && changed.ack_policy != AckPolicy::flow_control &&
+          !consumer_->leaving().contains(message.sequence)) {
         acks_.record({ConsumerEvent::Kind::nak, message.sequence});  // its subscriber is gone
       }
     }

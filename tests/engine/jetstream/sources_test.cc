@@ -76,6 +76,47 @@ TEST_F(Sources, neither_a_removal_nor_a_new_filter_renames_a_consumer) {
   expect_consumers("");
 }
 
+TEST_F(Sources, a_restart_brings_back_no_name_of_a_removed_source) {
+  const std::string first = R"("sources":[{"name":"S","filter_subject":"S.a"})";
+  const std::string both = first + R"(,{"name":"S","filter_subject":"S.b"}])";
+  const auto names_of_returned_sources = [&](bool restarts) {
+    stage->add_stream("S", R"(,"retention":"interest")");
+    configure("CREATE", "ALL", first + "]");
+    configure("UPDATE", "ALL", both);
+    stage.checkpoint();
+    configure("UPDATE", "ALL", R"("subjects":["all"])");
+    stage.checkpoint();
+    if (restarts) {
+      stage.restart();
+    }
+    configure("UPDATE", "ALL", both);
+    std::string names = api("CONSUMER.NAMES.S");
+    api("STREAM.DELETE.ALL");
+    api("STREAM.DELETE.S");
+    return names;
+  };
+  const std::string names = names_of_returned_sources(false);
+  EXPECT_EQ(count_of(names, "JS_SRC_"), 2U);
+  EXPECT_EQ(names_of_returned_sources(true), names);
+}
+
+TEST_F(Sources, a_refused_request_leaves_the_former_consumer_of_a_source) {
+  stage->add_stream("S", R"(,"retention":"interest")");
+  const auto request = [this](const std::string& deliver_subject) {
+    return api("CONSUMER.CREATE.S.F",
+               R"({"stream_name":"S","config":{"name":"F","direct":true,"sourcing":true,)"
+               R"("ack_policy":"none","flow_control":true,"idle_heartbeat":1000000000,)"
+               R"("deliver_subject":")" +
+                   deliver_subject + "\"}}");
+  };
+  ASSERT_FALSE(has(request("to"), "error"));
+  configure("UPDATE", "S", R"("subjects":["S.>"])");
+  EXPECT_TRUE(has(request("to.*"), "10079"));
+  expect_consumers("\"F\"");
+  EXPECT_FALSE(has(request("to"), "error"));
+  expect_consumers("");
+}
+
 TEST_F(Sources, edited_sources_get_the_messages_that_waited_for_their_predecessors) {
   const auto sources = [](const std::vector<std::string>& filters) {
     std::string list;

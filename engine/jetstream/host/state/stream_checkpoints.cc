@@ -184,8 +184,9 @@ void StreamCheckpoints::save() {
   if (std::exchange(has_withheld_part_, !withheld.empty()) || !withheld.empty()) {
     checkpoint.parts.push_back({withheld_key, encode_withheld(withheld)});
   }
-  if (!state_.source_positions().empty()) {
-    checkpoint.parts.push_back({source_positions_key, state_.source_positions().encode()});
+  const SourcePositions& positions = state_.source_positions();
+  if (std::exchange(has_positions_part_, !positions.empty()) || !positions.empty()) {
+    checkpoint.parts.push_back({source_positions_key, positions.encode()});
   }
   sessions_.save(checkpoint.parts, allows_chains());
   state_.consumers().change_limit().is_reached = false;
@@ -239,6 +240,7 @@ bool StreamCheckpoints::restore(std::uint64_t index, std::vector<CheckpointPart>
 
 bool StreamCheckpoints::restore_other(const CheckpointPart& part) {
   if (part.key == source_positions_key) {
+    has_positions_part_ = true;
     return state_.source_positions().decode(part.bytes);
   }
   if (SessionCheckpoint::has_key(part.key) || ConsumerCheckpoint::is_chain_part(part.key) ||

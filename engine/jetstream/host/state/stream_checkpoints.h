@@ -77,6 +77,7 @@ class StreamCheckpoints {
   std::uint64_t trimmed_pages_ = 0;  // at the last checkpoint
   bool has_withheld_part_ = false;
   bool has_trims_part_ = false;
+  bool has_positions_part_ = false;
   std::uint64_t index_ = 0;  // of the last checkpoint
   std::uint64_t bytes_ = 0;  // that it wrote; 0 if it was restored
 };
