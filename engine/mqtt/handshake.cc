@@ -78,6 +78,14 @@ MaybeError Handshake::settle_keep_alive(Duration maximum) {
   return std::nullopt;
 }
 
+MaybeError Handshake::announce(std::uint32_t packet_size_limit) {
+  connack_.maximum_packet_size = packet_size_limit;
+  if (encode_connack(connect_.limits, connack_).size() > connect_.limits.maximum_packet_size) {
+    return Error{Reason::packet_too_large, "CONNACK exceeds the client's Maximum Packet Size"};
+  }
+  return std::nullopt;
+}
+
 Credentials Handshake::credentials(const Authorization& authorization) const {
   Credentials given;
   given.username = connect_.username;

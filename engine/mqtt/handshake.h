@@ -1,6 +1,7 @@
 // Handshake: a CONNECT packet and the server's decisions about it, kept until CONNACK.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "engine/auth/login.h"
@@ -30,6 +31,8 @@ class Handshake {
   // With the client identifier, keep-alive and alias maximum that the server has settled on.
   const Connect& connect() const { return connect_; }
   const Connack& connack() const { return connack_; }
+  // Completes the CONNACK. Fails if the client could not receive it.
+  MaybeError announce(std::uint32_t packet_size_limit);
   Credentials credentials(const Authorization& authorization) const;
   // Without the will's message.
   SessionRequest session_request() const;

@@ -277,6 +277,10 @@ void Session::open_link() {
   account_->add_client();
   apply_permissions();
   apply_limits();
+  if (const MaybeError error = handshake_->announce(publisher_.packet_size_limit())) {
+    fail(*error);
+    return;
+  }
   SessionRequest request = handshake_->session_request();
   if (const std::optional<Publish>& will = handshake_->connect().will; will.has_value()) {
     StateMessage message;
@@ -297,13 +301,8 @@ void Session::on_session_opened(bool is_present, bool persists,
   wire_.disarm(TimerKind::authentication);
   Connack connack = handshake_->connack();
   connack.is_session_present = is_present;
-  connack.maximum_packet_size = publisher_.packet_size_limit();
   const std::string answer = encode_connack(client_, connack);
-  const MaybeError error =
-      answer.size() > client_.maximum_packet_size
-          ? Error{Reason::packet_too_large, "CONNACK exceeds the client's Maximum Packet Size"}
-          : requests_.restore(stored);
-  if (error.has_value()) {
+  if (const MaybeError error = requests_.restore(stored)) {
     fail(*error);
     return;
   }

@@ -123,9 +123,21 @@ struct DateWill {
   static auto fields(auto& v) { return std::tie(v.time, v.seen_sequence); }
 };
 
-using Action =
-    std::variant<Connect, Disconnect, Publish, Release, Subscribe, Unsubscribe, Acknowledge, Resume,
-                 FetchRetained, OrderedPublish, TimedDisconnect, Adopt, Backfill, Listen, DateWill>;
+// A client has resumed its session during an outage and left again. It needs no session (ADR 112).
+struct Visit {
+  std::string client_id;
+  std::uint64_t seen_index = 0;  // as in Connect
+  std::uint32_t expiry = 0;
+  std::string will;  // only a delayed one that is still to be published
+  std::uint32_t will_delay = 0;
+  static auto fields(auto& v) {
+    return std::tie(v.client_id, v.seen_index, v.expiry, v.will, v.will_delay);
+  }
+};
+
+using Action = std::variant<Connect, Disconnect, Publish, Release, Subscribe, Unsubscribe,
+                            Acknowledge, Resume, FetchRetained, OrderedPublish, TimedDisconnect,
+                            Adopt, Backfill, Listen, DateWill, Visit>;
 
 // Null unless the action is a Publish or an OrderedPublish.
 inline const Publish* publish_of(const Action& action) {
@@ -155,7 +167,7 @@ enum class Verdict : std::uint8_t {
   too_many_retained,
   too_many_fetches,
   queue_full,
-  outdated,  // of a Backfill
+  outdated,  // of a Backfill, or an Adopt
   unheard,   // done, and no gateway has subscribers for a Live event
 };
 

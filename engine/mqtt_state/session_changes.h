@@ -34,7 +34,7 @@ struct SessionCreated {
   }
 };
 struct SessionConnected {
-  GatewayId gateway = 0;  // 0 in a checkpoint, for a session without a connection
+  GatewayId gateway = 0;  // 0 for a session without a connection
   ConnectionNumber connection = 0;
   std::uint64_t index = 0;
   std::uint32_t expiry = 0;

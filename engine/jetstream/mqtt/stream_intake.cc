@@ -15,8 +15,9 @@ namespace {
 
 constexpr Duration remembered_for = seconds(30);
 
-// Returns the error, or an empty string.
-std::string store_message(StreamHost& host, const Publish& publish, FeatureLevel level) {
+// Returns the error, an empty string, or nothing if the message has to wait for a removal.
+std::optional<std::string> store_message(StreamHost& host, const Publish& publish,
+                                         FeatureLevel level) {
   const StateMessage& message = publish.message;
   if (!is_well_formed(message)) {
     return "invalid message";
@@ -26,11 +27,15 @@ std::string store_message(StreamHost& host, const Publish& publish, FeatureLevel
     body = set_header(body, level >= feature::mqtt_ids ? mqtt_id_header : "Nats-Msg-Id",
                       "mqtt-" + number_text(publish.token));
   }
-  MessageView view;
-  view.time = host.writer().stamp();
-  view.subject = host.admission().stored_subject(message.subject);
-  view.header_size = static_cast<std::uint32_t>(body.size());
-  view.body = body.append(message.payload).append("\r\n");
+  PublishCommand command;
+  command.subject = message.subject;
+  command.header_size = static_cast<std::uint32_t>(body.size());
+  command.body = body.append(message.payload).append("\r\n");
+  if (!host.stream().trims().empty() && host.replica().waits_for_removal(command)) {
+    return std::nullopt;
+  }
+  const MessageView view{host.writer().stamp(), host.admission().stored_subject(message.subject),
+                         command.body, command.header_size};
   if (!StreamIntake::supports(view.headers())) {
     return "batches and schedules cannot be published over MQTT above QoS 0";
   }
@@ -67,9 +72,7 @@ void StreamIntake::on_request(std::string_view account, const StoreRequest& requ
     batch->number = request.batch;
     batch->own_mark = context_.own_messages->taken() + context_.own_messages->size();
     mark_queue(*host, *batch);
-    if (is_ready(*host, *batch)) {
-      store(*host, key, request.messages);
-    } else {
+    if (!is_ready(*host, *batch) || !store(*host, key, request.messages)) {
       batch->messages = Slice::copy_of(context_.step.pool, request.messages);
       waiting_.push_back(key);
     }
@@ -92,7 +95,8 @@ void StreamIntake::mark_queue(StreamHost& host, Batch& batch) const {
 bool StreamIntake::is_ready(StreamHost& host, const Batch& batch) {
   return host.serves() && host.log().has_room() && !host.is_busy() &&
          host.stream().counters().unloaded().empty() && batch.queue_mark.has_value() &&
-         host.admission().has_reached(*batch.queue_mark);
+         host.admission().has_reached(*batch.queue_mark) &&
+         (batch.awaited_trim == nullptr || batch.awaited_trim->is_done);
 }
 
 bool StreamIntake::ends_waiting(const Key& key) const {
@@ -106,13 +110,13 @@ void StreamIntake::store_waiting() {
     if (host != nullptr) {
       mark_queue(*host, *batches_[*at]);
     }
-    if (!ends_waiting(*at)) {
+    const bool leads = host != nullptr && host->leads();
+    if (!ends_waiting(*at) || (leads && !store(*host, *at, batches_[*at]->messages.view()))) {
       ++at;
       continue;
     }
-    const Slice messages = std::exchange(batches_[*at]->messages, {});
-    if (host != nullptr && host->leads()) {
-      store(*host, *at, messages.view());
+    if (leads) {
+      batches_[*at]->messages = {};
     } else {
       batches_.erase(*at);
     }
@@ -120,15 +124,23 @@ void StreamIntake::store_waiting() {
   }
 }
 
-void StreamIntake::store(StreamHost& host, const Key& key, std::string_view messages) {
+bool StreamIntake::store(StreamHost& host, const Key& key, std::string_view messages) {
   Batch& batch = *batches_[key];
   Decoder decoder(messages);
   SortedSet<std::uint16_t> refused;  // clients that will repeat their messages from there on
   // The gateway sends the rest again.
   for (Publish publish; host.log().has_room() && !host.is_busy() && decoder.next(publish);) {
-    batch.errors.push_back(refused.contains(publish.packet_id)
-                               ? "an earlier message was refused"
-                               : store_message(host, publish, feature_level(context_)));
+    std::optional<std::string> error = refused.contains(publish.packet_id)
+                                           ? "an earlier message was refused"
+                                           : store_message(host, publish, feature_level(context_));
+    if (!error.has_value() && batch.errors.empty()) {
+      batch.awaited_trim = host.stream().trims().back().outcome;
+      return false;
+    }
+    if (!error.has_value()) {
+      break;
+    }
+    batch.errors.push_back(*std::move(error));
     if (publish.packet_id != 0 && !batch.errors.back().empty()) {
       refused.insert(publish.packet_id);
     }
@@ -136,6 +148,7 @@ void StreamIntake::store(StreamHost& host, const Key& key, std::string_view mess
   host.replica().flush_lazy_entries();
   batch.index = host.log().last();
   unanswered_.insert(key);
+  return true;
 }
 
 // A deleted stream no longer takes the messages, so their publishers need not wait for it.

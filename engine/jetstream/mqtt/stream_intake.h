@@ -34,6 +34,7 @@ class StreamIntake {
     // stream's queue.
     std::uint64_t own_mark = 0;
     std::optional<std::uint64_t> queue_mark;
+    std::shared_ptr<const Trim::Outcome> awaited_trim;  // by its first message
   };
   using Key = std::pair<std::uint32_t, GatewayId>;  // with the number of the StreamHost
 
@@ -43,7 +44,8 @@ class StreamIntake {
   static bool is_ready(StreamHost& host, const Batch& batch);
   bool ends_waiting(const Key& key) const;
   void store_waiting();
-  void store(StreamHost& host, const Key& key, std::string_view messages);
+  // False if the first message has to wait.
+  bool store(StreamHost& host, const Key& key, std::string_view messages);
   bool is_settled(const Key& key) const;
 
   JetStreamContext& context_;

@@ -103,7 +103,8 @@ void BatchExecutor::report(const Command& command, Verdict verdict) {
         outcome.subscriptions.push_back(entry->subscription);
         log_.context.step.work.charge(10 + filter.size() / 4);
       }
-    } else if (verdict == Verdict::done || verdict == Verdict::session_present) {
+    } else if (verdict == Verdict::done || verdict == Verdict::session_present ||
+               verdict == Verdict::outdated) {
       outcome.verdict = Verdict::superseded;
     }
   }
@@ -118,6 +119,10 @@ Verdict BatchExecutor::execute(const Command& command) {
   if (const auto* const late = std::get_if<Backfill>(&command.action)) {
     return backfill(*late);
   }
+  if (const auto* const visit = std::get_if<Visit>(&command.action)) {
+    lifecycle_.on_visit(*visit);
+    return Verdict::done;
+  }
   Session* const session = log_.table.find(channel_.gateway(), command.connection);
   if (session != nullptr) {
     return std::visit([&](const auto& action) { return on(*session, action); }, command.action);
@@ -131,12 +136,12 @@ Verdict BatchExecutor::execute(const Command& command) {
 }
 
 Verdict BatchExecutor::on(Session& session, const Disconnect& request) {
-  lifecycle_.disconnect(session, request);
+  lifecycle_.on_disconnect(session, request);
   return Verdict::done;
 }
 
 Verdict BatchExecutor::on(Session& session, const TimedDisconnect& request) {
-  lifecycle_.disconnect(session, request.disconnect, channel_.translate(request.will_time));
+  lifecycle_.on_disconnect(session, request.disconnect, channel_.translate(request.will_time));
   return Verdict::done;
 }
 
@@ -309,6 +314,7 @@ Verdict BatchExecutor::on(Session& session, const Acknowledge& request) {
 }
 
 Verdict BatchExecutor::on(Session& session, const Resume& request) {
+  lifecycle_.confirm(session);
   // Only a Resume with a window is followed by all unfinished fetches, so only it may open a feed.
   if (request.window == 0 && feeds_.find(session) == nullptr) {
     return Verdict::done;

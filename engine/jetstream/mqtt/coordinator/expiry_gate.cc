@@ -1,6 +1,7 @@
 #include "engine/jetstream/mqtt/coordinator/expiry_gate.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace rubus::mqtt_state {
 
@@ -8,7 +9,7 @@ namespace {
 
 constexpr Duration channels_open_within = seconds(1);  // of a new coordinator
 constexpr Duration expiry_probe_interval = milliseconds(50);
-constexpr Duration expiry_hold_max = seconds(60);
+constexpr std::uint64_t expiry_probes_max = 1200;  // a minute
 
 }  // namespace
 
@@ -21,17 +22,26 @@ std::uint64_t ExpiryGate::settled_until(GatewayId gateway) const {
   return channel->is_confirmed() ? wall - std::min(wall, channel->connect_wait_milliseconds()) : 0;
 }
 
-std::uint64_t ExpiryGate::reported_until() const {
+std::uint64_t ExpiryGate::settled_until() const {
   std::uint64_t until = log_.wall_milliseconds();
   for (const auto& [gateway, channel] : channels_) {
     until = channel->is_reachable() ? std::min(until, settled_until(gateway)) : until;
   }
-  return log_.context.step.now < started_ + channels_open_within ? 0 : until;
+  return until;
+}
+
+std::uint64_t ExpiryGate::reported_until() const {
+  return log_.context.step.now < started_ + channels_open_within ? 0 : settled_until();
+}
+
+// The client may have visited another gateway in time.
+std::uint64_t ExpiryGate::open_at_connect(GatewayId gateway) const {
+  return std::min(settled_until(gateway), settled_until());
 }
 
 std::uint64_t ExpiryGate::open_until() const {
-  const bool has_given_up = hold_.has_value() && reported_until() < hold_->deadline &&
-                            log_.context.step.now >= hold_->since + expiry_hold_max;
+  const bool has_given_up =
+      hold_.has_value() && reported_until() < hold_->deadline && hold_->probes >= expiry_probes_max;
   return has_given_up || !log_.is_dated() ? log_.wall_milliseconds() : reported_until();
 }
 
@@ -47,7 +57,11 @@ void ExpiryGate::run() {
     hold_.reset();
   }
   if (now >= probe_at_ && is_next_deadline_held()) {
-    hold_ = hold_.value_or(Hold{log_.table.deadlines().begin()->first, now});
+    hold_ = hold_.value_or(Hold{log_.table.deadlines().begin()->first});
+    const StreamLog& log = log_.host.log();
+    if (std::exchange(hold_->durable, log.durable()) != log.durable() || log.is_settled()) {
+      ++hold_->probes;
+    }
     probe_at_ = now + expiry_probe_interval;
     for (const auto& [gateway, channel] : channels_) {
       channel->probe();

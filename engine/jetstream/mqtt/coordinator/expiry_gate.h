@@ -13,10 +13,10 @@ class ExpiryGate {
  public:
   ExpiryGate(StateLog& log, const Channels& channels) : log_(log), channels_(channels) {}
 
-  // Times are wall-clock milliseconds. No CONNECT from before the result waits at that gateway.
-  std::uint64_t settled_until(GatewayId gateway) const;
-  // The deadlines up to the result may pass.
+  // The deadlines up to the result may pass. Times are wall-clock milliseconds.
   std::uint64_t open_until() const;
+  // The same for the session of a CONNECT from that gateway.
+  std::uint64_t open_at_connect(GatewayId gateway) const;
   // Call after those have passed. Asks the gateways for news if the next one is due too.
   void run();
   // When a deadline that is due can next pass.
@@ -25,9 +25,13 @@ class ExpiryGate {
  private:
   struct Hold {
     std::uint64_t deadline = 0;
-    Instant since;
+    std::uint64_t probes = 0;   // those while the log could commit
+    std::uint64_t durable = 0;  // the log's index at the last one
   };
 
+  // No CONNECT from before the result waits at that gateway, or at any that is reachable.
+  std::uint64_t settled_until(GatewayId gateway) const;
+  std::uint64_t settled_until() const;
   std::uint64_t reported_until() const;
   bool is_next_deadline_held() const;
 

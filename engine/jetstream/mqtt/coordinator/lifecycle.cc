@@ -44,18 +44,34 @@ Lifecycle::Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels
 }
 
 Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const Connect& request) {
+  return attach(gateway, connection, request, false);
+}
+
+// A persistent session may be abandoned. Any other ends with its connection.
+bool Lifecycle::admits_session(const Connect& request) const {
+  return log_.admits(
+      request.expiry > 0
+          ? MemoryClaim{Demand::growth, memory_of_sessions(log_.table)}
+          : MemoryClaim{Demand::client, log_.held_by_connected(3 * request.will.size())});
+}
+
+Verdict Lifecycle::attach(GatewayId gateway, ConnectionNumber connection, const Connect& request,
+                          bool is_adopted) {
   Session* session = log_.table.find(request.client_id);
   // A request that a partition delayed must not displace the client's later connection.
   if (session != nullptr && request.seen_index < session->connect_index) {
     return Verdict::retry;
   }
   if (session != nullptr && session->is_connected()) {
+    if (!session->is_persistent && request.expiry > 0 && !admits_session(request)) {
+      return Verdict::no_memory;  // before the old connection has suffered
+    }
     if (evict(*session, gateway, milliseconds(request.waited_milliseconds))) {
       return Verdict::retry;
     }
     disconnect(*session, {false, std::nullopt});  // its server is gone, and the client is back
   } else if (session != nullptr) {
-    settle(*session, gate_.settled_until(gateway));
+    settle(*session, gate_.open_at_connect(gateway));
   }
   session = log_.table.find(request.client_id);
   const bool is_replaced = session != nullptr && request.clean_start;
@@ -66,13 +82,8 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
   }
   const bool is_present = session != nullptr;
   if (!is_present) {
-    // A persistent session may be abandoned. Any other ends with its connection. One that replaces
-    // another needs no more memory, and a refusal would leave the client with neither.
-    if (!is_replaced &&
-        !log_.admits(
-            request.expiry > 0
-                ? MemoryClaim{Demand::growth, memory_of_sessions(log_.table)}
-                : MemoryClaim{Demand::client, log_.held_by_connected(3 * request.will.size())})) {
+    // A replacement needs no more memory, and a refusal would leave the client with no session.
+    if (!is_replaced && !admits_session(request)) {
       return Verdict::no_memory;
     }
     // Never reused: after a repair has skipped entries, changes must not reach another session.
@@ -80,6 +91,9 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
         std::max(log_.table.unused_number(), log_.host.log().last() * batch_commands_max);
     log_.apply(SessionCreated{number, request.client_id, request.expiry > 0, 0});
     session = log_.table.find(number);
+  }
+  if (session->is_persistent && !is_adopted) {
+    unconfirmed_.note(*session);
   }
   log_.change(*session, SessionConnected{gateway, connection, log_.host.log().last() + 1,
                                          request.expiry, request.will, request.will_delay});
@@ -89,16 +103,22 @@ Verdict Lifecycle::connect(GatewayId gateway, ConnectionNumber connection, const
 }
 
 Verdict Lifecycle::adopt(GatewayId gateway, ConnectionNumber connection, const Connect& request) {
-  Connect current = request;
-  if (const Session* const session = log_.table.find(request.client_id)) {
-    if (request.seen_index < session->connect_index &&
-        (session->is_persistent || find_channel(channels_, session->gateway) != nullptr) &&
-        session->gateway != gateway) {
-      return Verdict::superseded;
-    }
-    current.seen_index = session->connect_index;
+  const Session* const session = log_.table.find(request.client_id);
+  if (session == nullptr) {
+    return attach(gateway, connection, request, true);
   }
-  return connect(gateway, connection, current);
+  const bool is_held = find_channel(channels_, session->gateway) != nullptr;
+  const bool may_be_stale = request.seen_index < session->connect_index &&
+                            (session->is_persistent || is_held) && session->gateway != gateway;
+  // A server that starts without a quorum does not know the connections from before its start.
+  if (may_be_stale && (is_held || session->connect_index > inherited_index_ ||
+                       request.clean_start || !log_.is_dated())) {
+    return Verdict::superseded;
+  }
+  Connect current = request;
+  current.seen_index = session->connect_index;
+  const Verdict verdict = attach(gateway, connection, current, true);
+  return may_be_stale && verdict == Verdict::session_present ? Verdict::outdated : verdict;
 }
 
 bool Lifecycle::end_if_abandoned(Session& session, Instant at, bool was_held) {
@@ -139,8 +159,46 @@ bool Lifecycle::evict(const Session& session, GatewayId successor, Duration wait
                              : waited < eviction_wait && channel->silence() < waited;
 }
 
+void Lifecycle::on_disconnect(Session& session, const Disconnect& request,
+                              const std::optional<PublishTime>& will_time) {
+  const std::optional<UnconfirmedConnects::Earlier> earlier = unconfirmed_.take(session);
+  if (!earlier.has_value() || request.keeps_will || request.expiry.has_value()) {
+    disconnect(session, request, will_time);
+    return;
+  }
+  if (earlier->expiry == 0) {  // the CONNECT created it, and the next must not find it present
+    disconnect(session, {false, 0});
+    return;
+  }
+  feeds_.close(session);
+  const std::uint64_t now = log_.wall_milliseconds();
+  const std::uint64_t will_left = (std::max(earlier->will_due, now) - now) / 1000;
+  restart_offline(session, earlier->expiry, earlier->will,
+                  static_cast<std::uint32_t>(std::min<std::uint64_t>(will_left, earlier->expiry)));
+  if (earlier->will_sequence != 0) {
+    log_.change(session, WillDated{earlier->will_sequence});
+  }
+}
+
+void Lifecycle::on_visit(const Visit& visit) {
+  Session* const session = log_.table.find(visit.client_id);
+  if (session != nullptr && !session->is_connected() &&
+      visit.seen_index >= session->connect_index) {
+    log_.context.step.work.charge(40 + visit.will.size() / 4);
+    restart_offline(*session, visit.expiry, visit.will, visit.will_delay);
+  }
+}
+
+void Lifecycle::restart_offline(Session& session, std::uint32_t expiry, std::string_view will,
+                                std::uint32_t will_delay) {
+  log_.change(session, SessionDisconnected{log_.wall_milliseconds(), expiry, session.sent});
+  log_.change(session, SessionConnected{0, 0, session.connect_index, expiry, will, will_delay});
+  session.offline_since = log_.context.step.now;
+}
+
 void Lifecycle::disconnect(Session& session, const Disconnect& request,
                            const std::optional<PublishTime>& will_time) {
+  unconfirmed_.take(session);
   feeds_.close(session);
   if (!request.keeps_will && !session.will.empty()) {
     log_.change(session, WillCleared());

@@ -4,6 +4,7 @@
 #include "engine/jetstream/mqtt/coordinator/expiry_gate.h"
 #include "engine/jetstream/mqtt/coordinator/publisher_times.h"
 #include "engine/jetstream/mqtt/coordinator/router.h"
+#include "engine/jetstream/mqtt/coordinator/unconfirmed_connects.h"
 
 namespace rubus::mqtt_state {
 
@@ -12,10 +13,17 @@ class Lifecycle {
   Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels& channels);
 
   Verdict connect(GatewayId gateway, ConnectionNumber connection, const Connect& request);
+  // Verdict::outdated: the session is resumed, but the connection may be stale and has to end.
   Verdict adopt(GatewayId gateway, ConnectionNumber connection, const Connect& request);
   // For each message, published `at`. If it was held until an adoption and its client has since
   // published elsewhere, this removes the session and returns true.
   bool end_if_abandoned(Session& session, Instant at, bool was_held);
+  // The session's client has its CONNACK.
+  void confirm(const Session& session) { unconfirmed_.take(session); }
+  // disconnect() at the gateway's request. It undoes a CONNECT whose client got no CONNACK.
+  void on_disconnect(Session& session, const Disconnect& request,
+                     const std::optional<PublishTime>& will_time = std::nullopt);
+  void on_visit(const Visit& visit);
   // May remove the session. The will counts as published at `will_time`, by default now.
   void disconnect(Session& session, const Disconnect& request,
                   const std::optional<PublishTime>& will_time = std::nullopt);
@@ -36,6 +44,12 @@ class Lifecycle {
   bool take_missed(Session& session) const;
 
  private:
+  Verdict attach(GatewayId gateway, ConnectionNumber connection, const Connect& request,
+                 bool is_adopted);
+  bool admits_session(const Connect& request) const;
+  // Its expiry and will delay start now. The gate lets a CONNECT that already waits go first.
+  void restart_offline(Session& session, std::uint32_t expiry, std::string_view will,
+                       std::uint32_t will_delay);
   bool has_clock_jumped() const;
   void correct_offline_times();
   bool evict(const Session& session, GatewayId successor, Duration waited);
@@ -51,10 +65,12 @@ class Lifecycle {
   Router& router_;
   const Channels& channels_;
   PublisherTimes publishers_{log_};
+  UnconfirmedConnects unconfirmed_{log_.context.step.memory};
   ExpiryGate gate_{log_, channels_};
   SlimDeque<Barrier> will_barriers_;  // for the first of SessionTable::fired_wills()
   // Wills that an earlier leader fired, and may have published.
   std::size_t inherited_wills_;
+  const std::uint64_t inherited_index_ = log_.host.log().last();
   ClockReading clock_{log_.context.step.now, log_.context.step.wall};  // at the last expire()
   std::optional<SessionNumber> next_corrected_ = 0;  // after an election or a jump of the clock
   bool is_set_back_ =

@@ -163,6 +163,8 @@ void Gateway::complete_first(Outcome& outcome) {
   ensure(decode(pending.bytes, command), "a gateway can read its own commands");
   if (std::holds_alternative<Backfill>(command.action)) {
     on_backfilled(command, outcome.verdict);
+  } else if (const auto* const visit = std::get_if<Visit>(&command.action)) {
+    context_.visits.on_settled(*visit);
   } else if (Link* const link = find(command.connection)) {
     link->on_outcome(pending, command.action, outcome);
   }
@@ -187,6 +189,7 @@ void Gateway::run() {
   context_.stream_writes.run();
   complete_local();
   reconcile();
+  submit_visits();
   check_registration();
   if (context_.step.now >= batch_at()) {
     begin_batch();
@@ -311,6 +314,19 @@ void Gateway::reconcile() {
   } else {
     for (const Command& command : context_.unstored.take_backfills()) {
       submit(command, false);
+    }
+  }
+}
+
+void Gateway::submit_visits() {
+  if (context_.is_degraded) {
+    return;
+  }
+  for (const auto& [client_id, visit] : context_.visits.take()) {
+    if (context_.uplink.is_timed()) {
+      submit({0, visit}, false);
+    } else {
+      context_.visits.on_settled(visit);  // below feature level 5
     }
   }
 }

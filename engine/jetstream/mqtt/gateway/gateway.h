@@ -47,6 +47,7 @@ class Gateway {
   void answer_local_commands();
   Instant reconcile_at() const;
   void reconcile();
+  void submit_visits();
   void on_backfilled(const Command& command, Verdict verdict);
 
   GatewayContext context_;

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "engine/jetstream/mqtt/gateway/live_receiver.h"
+#include "engine/jetstream/mqtt/gateway/outage_visits.h"
 #include "engine/jetstream/mqtt/gateway/route_sync.h"
 #include "engine/jetstream/mqtt/gateway/stream_writes.h"
 #include "engine/jetstream/mqtt/gateway/unstored_retained.h"
@@ -66,6 +67,7 @@ struct GatewayContext {
   bool is_degraded = false;
   std::deque<PendingCommand> local_commands = {};  // answered here, whatever `commands` waits for
   UnstoredRetained unstored{step};
+  OutageVisits visits{step};
   SortedMap<std::string_view, Link*> clients = {};  // open links by client id
   std::size_t unregistered = 0;                     // those that the coordinator does not know yet
 
@@ -86,8 +88,10 @@ struct GatewayContext {
   std::uint64_t token_of(const StateMessage& message) const {
     return MessageToken::make(step.mqtt_workspace->subject, message.payload, token_base + serials);
   }
+  // After a pause of the process, a CONNECT may wait unread.
   Duration longest_connect_wait() const {
-    return pending_connects.empty() ? Duration() : step.now - pending_connects.begin()->first;
+    const Instant first = pending_connects.empty() ? step.now : pending_connects.begin()->first;
+    return step.now - std::min({first, visits.since(), jetstream.unread_since()});
   }
   bool may_acknowledge_from_memory() const { return step.options->mqtt.acknowledge_from_memory; }
 

@@ -222,11 +222,13 @@ void Link::on_connected(Outcome& outcome) {
     wake_at(connecting_->retry());
     return;
   }
-  if (const auto [result, reason] = describe(outcome.verdict); result != StateResult::success) {
+  const bool is_outdated = outcome.verdict == Verdict::outdated;
+  if (const auto [result, reason] = describe(outcome.verdict);
+      result != StateResult::success && !is_outdated) {
     lose(result, reason);
     return;
   }
-  const bool is_as_guessed = connecting_->has_guessed(outcome);
+  const bool is_as_guessed = !is_outdated && connecting_->has_guessed(outcome);
   const bool may_have_missed = connecting_->may_miss_messages;
   connecting_.reset();
   memory_.set(link_bytes + client_id_.size() + will_.encoded().size());
@@ -238,8 +240,10 @@ void Link::on_connected(Outcome& outcome) {
     return;
   }
   is_persistent_ = outcome.is_persistent;
-  commands_.push(context_.commands, Resume{window_});
   open(outcome.verdict == Verdict::session_present, outcome.subscriptions);
+  if (client_ != nullptr) {  // otherwise it was refused, and the coordinator undoes its CONNECT
+    commands_.push(context_.commands, Resume{window_});
+  }
 }
 
 void Link::adopt(bool is_as_guessed, const Outcome& outcome) {
@@ -252,7 +256,7 @@ void Link::adopt(bool is_as_guessed, const Outcome& outcome) {
   }
   drop_held();
   mqtt::SessionClient* const client = client_;
-  const bool is_present = outcome.verdict == Verdict::session_present;
+  const bool is_present = outcome.verdict != Verdict::done;
   // A session that was just created must not count as present at the next attempt.
   close(mqtt::SessionEnd::await_return, is_present ? std::nullopt : std::optional<std::uint32_t>(0),
         {});
@@ -319,6 +323,8 @@ void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Dura
   }
   if (is_opened_ && is_connecting()) {
     drop_held();
+    // With an expiry, a Disconnect does not undo the CONNECT.
+    expiry = connecting_->leave(expiry, end != mqtt::SessionEnd::discard_will && will_.has_delay());
   }
   will_.close({end, expiry, silence, is_opened_, !is_connecting() || connecting_->is_submitted(),
                !is_connecting()});
