@@ -30,6 +30,16 @@ constexpr int error_no_message = 10037;
 constexpr Duration between_remarks = seconds(5);
 constexpr Duration patience = seconds(30);  // for an answer behind many others
 
+std::string without_lines(std::string_view headers, std::string_view prefix) {
+  std::string kept;
+  while (!headers.empty()) {
+    const std::string_view line = headers.substr(0, headers.find("\r\n") + 2);
+    headers.remove_prefix(line.size());
+    kept += line.starts_with(prefix) ? "" : line;
+  }
+  return kept;
+}
+
 // Of a server, whatever was deleted and whoever reads the stream else.
 class ServedStream : public MessageSource {
  public:
@@ -54,6 +64,11 @@ class ServedStream : public MessageSource {
     for (; asked > 0 && problem_.empty(); --asked) {
       take(api_.read(server_.next(now_monotonic() + patience)), found);
     }
+    for (auto& [number, message] : found) {
+      if (problem_.empty() && message.headers.contains("\r\nNats-Schedule:")) {
+        disarm_if_stopped(number, message);
+      }
+    }
     // Where all questions would have the same answer, one is enough.
     const bool is_sparse = !found.empty() && found.begin()->first - next_ >= questions_max_;
     questions_ = is_sparse ? 1 : questions_max_;
@@ -62,6 +77,18 @@ class ServedStream : public MessageSource {
   }
 
  private:
+  // A later message on its subject has stopped a schedule, but might reach the target too late.
+  void disarm_if_stopped(std::uint64_t number, ClientMessage& schedule) {
+    server_.publish(subject_, json::serialize(json::object{{"last_by_subj", schedule.subject}}),
+                    server_.answer_subject());
+    const StreamAnswer last = api_.read(server_.next(now_monotonic() + patience));
+    if (last.error != error_no_message && !last.problem.empty()) {
+      problem_ = last.problem;
+    } else if (number_of(object_of(last.value, "message"), "seq") != number) {
+      schedule.headers = without_lines(schedule.headers, "Nats-Schedule");
+    }
+  }
+
   void take(const StreamAnswer& answer, Messages& found) {
     if (answer.error == error_no_message) {
       return;
@@ -119,8 +146,12 @@ class StreamTarget {
     if (!problem_.empty()) {
       return;
     }
+    // A published rollup would purge all that such a subject matches. The marker's own did not.
+    const bool is_wide_marker =
+        has_wildcard(message.subject) && message.headers.contains("\r\nNats-Marker-Reason:");
     server_.publish(message.subject, message.body, server_.answer_subject(),
-                    headers_for(message.headers));
+                    headers_for(is_wide_marker ? without_lines(message.headers, "Nats-Rollup:")
+                                               : message.headers));
     ++unanswered_;
     settle(unanswered_max);
   }
@@ -350,6 +381,34 @@ int fail(const std::string& where, const std::string& why) {
   return complain("stream copy", where + ": " + why, exit_failed);
 }
 
+// An existing target can have lower limits than the source, or lack a consumer. Its acks hide that.
+int check_kept(StreamApi& api, const std::string& stream, std::uint64_t copied,
+               const std::string& place) {
+  const StreamAnswer info = api.ask("STREAM.INFO." + stream, "");
+  if (!info.problem.empty()) {
+    return fail(place, "the messages are copied, but cannot be counted: " + info.problem);
+  }
+  const std::uint64_t kept = number_of(object_of(info.value, "state"), "messages");
+  if (kept >= copied) {
+    return exit_done;
+  }
+  const json::object& config = object_of(info.value, "config");
+  bool may_have_ended = number_of(config, "max_age") > 0 || truth_of(config, "allow_msg_ttl") ||
+                        truth_of(config, "allow_msg_schedules");
+  if (string_of(config, "retention") != "limits") {
+    api.list("CONSUMER.LIST." + stream, "consumers", [&](const json::object& consumer) {
+      may_have_ended |= number_of(object_of(consumer, "delivered"), "consumer_seq") > 0;
+    });
+  }
+  const std::string text = "the target holds only " + std::to_string(kept) +
+                           " of them: check its limits, retention and consumers";
+  if (may_have_ended) {
+    remark("stream copy", text + ", unless the others have expired or were consumed");
+    return exit_done;
+  }
+  return fail(place, text);
+}
+
 int copy_from(Origin& origin, const Copy& wish, ServerConnection& here) {
   const std::string target_place = "the server at " + here.address();
   if (const std::string fault = fault_in(origin.config); !fault.empty()) {
@@ -381,6 +440,9 @@ int copy_from(Origin& origin, const Copy& wish, ServerConnection& here) {
                              "\n" + readers_text(origin.readers, before));
       code != exit_done) {
     return code;
+  }
+  if (!prepared.is_created && check_kept(api, wish.stream, copied, target_place) != exit_done) {
+    return exit_failed;
   }
   return copied >= origin.expected
              ? exit_done

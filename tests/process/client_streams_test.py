@@ -313,6 +313,43 @@ class Copy(StreamCase):
         self.copy(origin, server, "S")
         self.assertIn('on "s.out"', self.ask(server, "stream", "get", "S", "2"))
 
+    def create(self, server, **config):
+        body = json.dumps({"name": "S", "subjects": ["s.>"], **config})
+        self.ask(server, "request", "$JS.API.STREAM.CREATE.S", body)
+
+    def test_a_stopped_schedule_stays_stopped(self):
+        origin, server = self.serve_both()
+        self.create(origin, allow_msg_schedules=True)
+        for subject in ("s.stopped", "s.active"):
+            self.ask(origin, "request", subject, "tick", "-H", "Nats-Schedule: @every 1h",
+                     "-H", "Nats-Schedule-Target: s.out")
+        self.ask(origin, "request", "s.stopped", "stop")
+        self.copy(origin, server, "S")
+        self.assertNotIn("Nats-Schedule", self.ask(server, "stream", "get", "S", "1"))
+        self.assertIn("@every 1h", self.ask(server, "stream", "get", "S", "2"))
+
+    def test_a_marker_on_a_wildcard_subject_purges_nothing(self):
+        origin, server = self.serve(), self.serve("target")
+        self.create(origin, subject_delete_marker_ttl=60 * 10**9, max_msgs_per_subject=1)
+        self.ask(origin, "request", "s.a", "value")
+        with socket.create_connection(("127.0.0.1", origin.port), sp.DEADLINE_S) as client:
+            client.sendall(b'CONNECT {"pedantic":false,"headers":true}\r\n'
+                           b"HPUB s.* 25 25\r\nNATS/1.0\r\nNats-TTL: 1\r\n\r\n\r\n")
+            sp.wait_until(lambda: self.streams(origin)[0]["state"]["last_seq"] == 3, "the marker")
+        self.copy(origin, server, "S")
+        self.assertEqual(self.streams(server)[0]["state"]["messages"], 2)
+
+    def test_a_target_that_drops_messages_fails_the_copy(self):
+        origin, server = self.serve_both()
+        self.create(origin)
+        self.create(server, max_msgs=1)
+        for payload in ("first", "second"):
+            self.ask(origin, "request", "s.a", payload)
+        code, _, complaint = self.run_tool("stream", "copy", "S", "--from", self.url(origin),
+                                           "-s", self.url(server))
+        self.assertEqual(code, FAILED)
+        self.assertIn("holds only 1 of them", complaint)
+
     def test_a_copy_that_would_mix_or_miss_messages_is_refused(self):
         origin, server = self.serve_both()
         for each in (origin, server):
