@@ -60,8 +60,9 @@ std::string payload_of(const MqttMessage& message) {
 }
 
 std::string properties_of(const MqttMessage& message) {
-  return message.expiry == 0 ? std::string()
-                             : one_byte(0x02) + two_bytes(0) + two_bytes(message.expiry);
+  const std::string expiry = one_byte(0x02) + two_bytes(0) + two_bytes(message.expiry);
+  const std::string increment = one_byte(0x26) + with_length("Nats-Incr") + with_length("+1");
+  return (message.expiry == 0 ? "" : expiry) + (message.is_increment ? increment : "");
 }
 
 }  // namespace

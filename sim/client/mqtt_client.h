@@ -17,8 +17,9 @@ struct MqttMessage {
   std::uint64_t number = 0;  // the payload
   std::uint32_t qos = 0;
   bool retain = false;
-  std::uint32_t expiry = 0;  // seconds, in version 5; 0: none
-  bool is_empty = false;     // it has no payload, and arrives with the number 0
+  std::uint32_t expiry = 0;   // seconds, in version 5; 0: none
+  bool is_empty = false;      // it has no payload, and arrives with the number 0
+  bool is_increment = false;  // in version 5: it has the property Nats-Incr
 };
 
 struct MqttSettings {

@@ -367,6 +367,42 @@ void undo_a_change_before_a_stop(TaskWorld& world) {
           "a stop undoes the last change of a consumer");
 }
 
+// The target acknowledges other publishers before its disk has their messages.
+void move_letters_to_an_async_stream(TaskWorld& world) {
+  world.create_stream("A", R"(,"retention":"workqueue")");
+  world.api("STREAM.CREATE.D", R"({"name":"D","subjects":["D.x"],"persist_mode":"async"})");
+  add_consumer(world, "C", R"("ack_policy":"explicit","metadata":{"rubus.dead_letter":"D.x"})");
+  const std::uint32_t target = world.leader_of("D");
+  move_leader(world, "A", (target + 1) % 3);
+  store_messages(world, "A.job", 1);
+  const Frame job = world.request("$JS.API.CONSUMER.MSG.NEXT.A.C", "1");
+  world.nodes()[target].slow_disks(milliseconds(400), world.now() + seconds(2));
+  world.send({job.reply, "", "", "+TERM"});
+  world.wait(milliseconds(100 + draw(world, 200)));
+  world.inject({FaultKind::power_off, {target}, {}, 500'000, 0});
+  world.end_faults();
+  world.eventually(seconds(30), "a terminated job does not become a dead letter",
+                   [&world] { return number_in(world.api("STREAM.INFO.D"), "messages") == 1; });
+}
+
+// The file stream makes the store ask for checkpoints, between the compactions of the bucket's
+// index.
+void keep_a_bucket_beside_a_file_stream(TaskWorld& world) {
+  constexpr std::uint64_t keys = 5000;
+  world.create_stream("F", R"(,"max_msgs":1)");
+  world.create_stream("A", std::string(one_per_subject) + R"(,"storage":"memory")");
+  const auto key = [](std::uint64_t at) { return "A." + number_text(at); };
+  publish_many(world, key, keys);
+  for (std::uint64_t round = 0; round < 2; ++round) {
+    world.publish(std::vector<Publish>(40, {"F.x", 50'000}), milliseconds(20));
+    store_messages(world, key(round * keys / 2 + 7), 1);
+    publish_many(
+        world, [](std::uint64_t /*at*/) { return "A.0"; }, 20'000);
+    store_messages(world, key(keys * 3 / 4 + round), 1);
+  }
+  require(number_in(world.api("STREAM.INFO.A"), "messages") == keys, "the bucket has lost keys");
+}
+
 }  // namespace
 
 std::vector<Task> durability_tasks() {
@@ -384,6 +420,7 @@ std::vector<Task> durability_tasks() {
       {.name = "durability/memory_survivor", .play = continue_from_a_lagging_survivor},
       {.name = "durability/memory_late_ack", .play = acknowledge_a_lost_job},
       {.name = "durability/memory_undo", .play = undo_a_change_before_a_stop},
+      {.name = "durability/async_dead_letters", .play = move_letters_to_an_async_stream},
       {.name = "durability/random_faults", .play = random_faults},
   };
   for (Task& task : tasks) {
@@ -393,6 +430,10 @@ std::vector<Task> durability_tasks() {
     task.has_random_faults = task.play == random_faults;
     task.configure = [](Scenario& scenario) { scenario.knobs.disk_us = 8'000; };
   }
+  tasks.push_back({.name = "durability/memory_beside_file",
+                   .play = keep_a_bucket_beside_a_file_stream,
+                   .nodes = {1},
+                   .has_random_faults = false});
   return tasks;
 }
 

@@ -5,6 +5,7 @@
 
 #include "engine/base/text_number.h"
 #include "sim/tasks/memory_steps.h"
+#include "sim/tasks/mqtt/mqtt_device.h"
 #include "sim/tasks/task.h"
 
 namespace rubus::sim {
@@ -156,6 +157,25 @@ void purge_timed_messages(TaskWorld& world) {
   require(number_in(left, "purged") == 0, "the purge has left messages: " + left);
 }
 
+void count_up(TaskWorld& world) {
+  for (std::uint64_t count = 0; count < slow_purge_messages; ++count) {
+    world.send({"A.sensor.sum", {}, with_headers("Nats-Incr: +1"), {}});
+    world.wait(microseconds(200));
+  }
+  world.eventually(seconds(30), "increments are missing",
+                   [&world] { return messages_in(world) == slow_purge_messages; });
+}
+
+void require_one_increment_after_the_purge(TaskWorld& world) {
+  world.wait(seconds(10));
+  world.subscribe("sum");
+  world.send({"A.sensor.sum", "sum", with_headers("Nats-Incr: +1"), {}});
+  world.wait(seconds(1));
+  const std::vector<Frame> answers = world.take_received();
+  require(answers.size() == 1 && mentions(answers.front().payload(), R"("val":"2")"),
+          "the purge does not reset the counter");
+}
+
 // A source goes on counting while the sum is reset.
 void purge_a_sourced_counter(TaskWorld& world) {
   const std::string counts = R"(,"allow_msg_counter":true)";
@@ -163,12 +183,7 @@ void purge_a_sourced_counter(TaskWorld& world) {
   world.create_stream("E", counts);
   world.create_stream("A", counts + R"(,"sources":[{"name":"E","subject_transforms":)"
                                     R"([{"src":"E.*","dest":"A.sensor.$1"}]}])");
-  for (std::uint64_t count = 0; count < slow_purge_messages; ++count) {
-    world.send({"A.sensor.sum", {}, increment, {}});
-    world.wait(microseconds(200));
-  }
-  world.eventually(seconds(30), "increments are missing",
-                   [&world] { return messages_in(world) == slow_purge_messages; });
+  count_up(world);
   begin_slow_purge(world, 0);
   world.send({"E.new", {}, increment, {}});
   world.send({"E.sum", {}, increment, {}});
@@ -176,13 +191,49 @@ void purge_a_sourced_counter(TaskWorld& world) {
   const std::string info = world.api("STREAM.INFO.A");
   require(number_in(info, "last_seq") == slow_purge_messages + 1 && number_in(info, "messages") > 1,
           "exactly the increment of the other counter must pass the purge: " + info);
-  world.wait(seconds(10));
-  world.subscribe("sum");
-  world.send({"A.sensor.sum", "sum", increment, {}});
-  world.wait(seconds(1));
-  const std::vector<Frame> answers = world.take_received();
-  require(answers.size() == 1 && mentions(answers.front().payload(), R"("val":"2")"),
-          "the purge does not reset the counter");
+  require_one_increment_after_the_purge(world);
+}
+
+// The source replaces half of the values that the purge keeps.
+void keep_the_keys_of_a_source(TaskWorld& world) {
+  world.create_stream("E");
+  world.create_stream("A", std::string(one_per_subject) +
+                               R"(,"sources":[{"name":"E","subject_transforms":)"
+                               R"([{"src":"E.*","dest":"A.sensor.$1"}]}])");
+  publish_many(
+      world, [](std::uint64_t at) { return "A.sensor." + number_text(at); }, slow_purge_messages);
+  begin_slow_purge(world, kept_messages);
+  for (std::uint64_t newest = 1; newest <= kept_messages / 2; ++newest) {
+    world.send({"E." + number_text(slow_purge_messages - newest), {}, {}, "new"});
+  }
+  world.wait(seconds(20));
+  require(messages_in(world) == kept_messages, "a purge keeps other keys than the newest");
+}
+
+void purge_the_counter_of_a_device(TaskWorld& world) {
+  MqttDevice meter(world, {.id = "meter", .is_persistent = false, .is_version_5 = true});
+  world.create_stream("A", R"(,"allow_msg_counter":true)");
+  count_up(world);
+  meter.connect();
+  begin_slow_purge(world, 0);
+  meter.send({.topic = "A/sensor/sum", .qos = 1, .is_empty = true, .is_increment = true});
+  world.wait(seconds(9));
+  meter.await_replies();
+  meter.disconnect();
+  require_one_increment_after_the_purge(world);
+}
+
+void end_a_fast_batch_with_a_rollup(TaskWorld& world) {
+  world.create_stream("A", R"(,"allow_rollup_hdrs":true,"allow_batched":true)");
+  store_readings(world);
+  world.subscribe("batch.>");
+  world.send({"A.sensor.0", "batch.id.10.fail.1.2.$FI", with_headers("Nats-Rollup: all"), "x"});
+  world.eventually(seconds(30), "a batch is not confirmed", [&world] {
+    return std::ranges::any_of(world.take_received(), [](const Frame& frame) {
+      return mentions(frame.payload(), R"("count":1)");
+    });
+  });
+  require(messages_in(world) == 1, "a batch is confirmed before its rollup is done");
 }
 
 // Keys expire faster than the links carry their markers, which exceed max_msg_size. Either the
@@ -280,12 +331,20 @@ std::vector<Task> trim_tasks() {
       {.name = "trims/keep", .play = keep_behind_a_purge, .nodes = {3}},
       {.name = "trims/timed", .play = purge_timed_messages, .nodes = {3}},
       {.name = "trims/counter", .play = purge_a_sourced_counter, .nodes = {3}},
+      {.name = "trims/sourced_keep", .play = keep_the_keys_of_a_source, .nodes = {3}},
+      {.name = "trims/mqtt_counter", .play = purge_the_counter_of_a_device, .nodes = {3}},
+      {.name = "trims/fast_rollup", .play = end_a_fast_batch_with_a_rollup, .nodes = {3}},
   };
   for (Task& task : tasks) {
     task.store_mib = 16;
     task.has_random_faults = false;
     if (task.play != interrupt_a_removal) {
-      task.configure = [](Scenario& scenario) { scenario.knobs.work_per_step = 50; };
+      task.configure = [has_mqtt = task.play == purge_the_counter_of_a_device](Scenario& scenario) {
+        scenario.knobs.work_per_step = 50;
+        if (has_mqtt) {
+          use_mqtt(scenario);
+        }
+      };
     }
   }
   tasks.push_back({.name = "trims/markers",

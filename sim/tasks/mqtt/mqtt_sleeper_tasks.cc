@@ -175,6 +175,8 @@ void subscribe_and_ask(TaskWorld& world) {
 
 // A command waits for a device, which returns before its session expires. The coordinator cannot
 // act on its CONNECT until afterwards. Another device's session ends meanwhile.
+// A device that sleeps again from 8 s to 15 s is never away for as long as its expiry.
+template <bool sleeps_again>
 void return_just_in_time(TaskWorld& world) {
   MqttSettings settings = valve_settings;
   settings.session_seconds = 10;
@@ -199,7 +201,9 @@ void return_just_in_time(TaskWorld& world) {
   }
   for (int tick = 0; tick < 200; ++tick) {
     sensor.stay_connected();
-    if (tick > 60) {
+    if (sleeps_again && tick >= 80 && tick < 150) {
+      valve.disconnect();
+    } else if (tick > 60) {
       valve.stay_connected();
     }
     world.wait(milliseconds(100));
@@ -212,6 +216,50 @@ void return_just_in_time(TaskWorld& world) {
   sensor.disconnect();
 }
 
+// After a power cut one server starts early. The device returns to it before its session expires.
+void return_to_the_first_server(TaskWorld& world) {
+  MqttSettings settings = valve_settings;
+  settings.session_seconds = 10;
+  MqttDevice valve(world, settings);
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  valve.subscribe();
+  valve.disconnect();
+  world.wait(milliseconds(300));
+  sensor.send({"home/valve", 1, 1, false});
+  sensor.await_replies();
+  sensor.disconnect();
+  world.inject({FaultKind::power_off, {0}, {}, 1'000'000, 0});
+  world.inject({FaultKind::power_off, {1, 2}, {}, 14'000'000, 0});
+  valve.server = &world.nodes()[0];
+  for (int tick = 0; tick < 250; ++tick) {
+    valve.stay_connected();
+    world.wait(milliseconds(100));
+  }
+  require(valve.delivered == std::vector<std::uint64_t>{1},
+          "a device that is back loses a command");
+  valve.disconnect();
+}
+
+// A device that subscribes only to a new session would find this one present.
+void give_up_connecting(TaskWorld& world) {
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  MqttDevice valve(world, valve_settings);
+  valve.server = sensor.server = &world.nodes()[0];
+  sensor.report("home/reading", 1, 1);
+  for (Node& node : world.nodes()) {
+    node.slow_disks(milliseconds(900), world.now() + milliseconds(500));
+  }
+  valve.stay_connected();
+  world.wait(milliseconds(50));
+  valve.stay_connected();
+  world.wait(milliseconds(100));
+  valve.disconnect();
+  world.wait(seconds(3));
+  require(!mentions(world.api("MQTT.LIST.$MQTT_state"), "valve"),
+          "a CONNECT that its client has given up leaves a session");
+  sensor.disconnect();
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_sleeper_tasks() {
@@ -219,7 +267,10 @@ std::vector<Task> mqtt_sleeper_tasks() {
       {.name = "features/mqtt_brief_wake_up", .play = wake_briefly},
       {.name = "features/mqtt_expired_command", .play = oversleep},
       {.name = "features/mqtt_expired_in_election", .play = expire_after_an_election, .nodes = {3}},
-      {.name = "features/mqtt_timely_return", .play = return_just_in_time, .nodes = {3, 1}},
+      {.name = "features/mqtt_timely_return", .play = return_just_in_time<false>, .nodes = {3, 1}},
+      {.name = "features/mqtt_timely_visit", .play = return_just_in_time<true>, .nodes = {3, 1}},
+      {.name = "features/mqtt_timely_boot", .play = return_to_the_first_server, .nodes = {3}},
+      {.name = "features/mqtt_abandoned_connect", .play = give_up_connecting, .nodes = {3, 1}},
       {.name = "features/mqtt_hasty_reports", .play = report_without_waiting, .nodes = {3, 1}},
       {.name = "features/mqtt_hasty_overload", .play = report_too_often, .nodes = {3, 1}},
       {.name = "features/mqtt_hasty_clearing", .play = clear_a_command_at_once, .nodes = {3, 1}},

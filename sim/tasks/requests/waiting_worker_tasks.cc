@@ -79,6 +79,21 @@ void pull_during_a_removal(TaskWorld& world) {
   require(world.take_received().empty(), "a pull gets a message after its expiry");
 }
 
+// nats.js ends a listing at a heartbeat, whatever is still to be delivered.
+void push_during_a_removal(TaskWorld& world) {
+  create_a_backlog(world);
+  add_consumer(world, "C",
+               R"("ack_policy":"none","filter_subject":"A.other","deliver_subject":"pushed",)"
+               R"("idle_heartbeat":500000000)");
+  world.subscribe("pushed");
+  world.wait(seconds(1));
+  require(!world.take_received().empty(), "an idle push consumer gets no heartbeat");
+  start_a_long_removal(world);
+  world.take_received();
+  world.wait(seconds(6));
+  require(world.take_received().empty(), "a busy stream tells a push consumer that it is idle");
+}
+
 // The disks are slow, so the relay holds the pinned client's pulls beyond the pin's timeout.
 void keep_a_pin_during_a_step_down(TaskWorld& world) {
   world.create_stream("A");
@@ -118,6 +133,28 @@ void keep_a_pin_during_a_step_down(TaskWorld& world) {
   require(is_unpinned(), "a client that has stopped pulling keeps its pin");
 }
 
+// The job waits for its dead-letter stream, which does not exist.
+void move_the_worker_of_a_terminated_job(TaskWorld& world) {
+  world.create_stream("A");
+  const std::string settings = R"("ack_policy":"explicit","ack_wait":1000000000,)"
+                               R"("metadata":{"rubus.dead_letter":"D.x"},"deliver_subject":)";
+  add_consumer(world, "C", settings + R"("first")");
+  store_messages(world, "A.job", 1);
+  LoadConnection first(world.stage(), world.nodes()[0], "first", "first");
+  first.flush();
+  world.wait(milliseconds(300));
+  std::string ack_subject;
+  first.read([&ack_subject](const Frame& frame) { ack_subject = frame.reply; });
+  require(!ack_subject.empty(), "a worker does not get its job");
+  world.send({ack_subject, "", "", "+TERM"});
+  first.close();
+  world.wait(seconds(2));
+  add_consumer(world, "C", settings + R"("second")");
+  world.subscribe("second");
+  world.wait(seconds(3));
+  require(world.take_received().empty(), "a terminated job runs again");
+}
+
 // Pulls one job without an expiry. Like nats.c, it does not ask again after a reconnect.
 class PatientWorker {
  public:
@@ -147,11 +184,15 @@ class PatientWorker {
   std::unique_ptr<LoadConnection> connection_;
 };
 
-// The worker's own server leads the stream, so no other relay knows its pull.
-void lose_an_endless_pull(TaskWorld& world) {
+void create_a_consumer_on_node_1(TaskWorld& world) {
   world.create_stream("A");
   add_consumer(world, "C", R"("ack_policy":"explicit")");
   move_leader(world, "A", 1);
+}
+
+// The worker's own server leads the stream, so no other relay knows its pull.
+void lose_an_endless_pull(TaskWorld& world) {
+  create_a_consumer_on_node_1(world);
   PatientWorker worker(world, 1, "worker.inbox");
   world.wait(seconds(1));
   if (one_in(world, 2)) {  // the followers then know the pull only from a checkpoint
@@ -189,9 +230,7 @@ void lose_an_endless_pull(TaskWorld& world) {
 
 // The route to the paused leader stays open, and still shows the worker's subscription.
 void leave_a_paused_leader(TaskWorld& world) {
-  world.create_stream("A");
-  add_consumer(world, "C", R"("ack_policy":"explicit")");
-  move_leader(world, "A", 1);
+  create_a_consumer_on_node_1(world);
   PatientWorker worker(world, 1, "worker");
   world.wait(seconds(1));
   world.inject({FaultKind::freeze, {1}, {}, 20'000'000, 0});
@@ -206,9 +245,7 @@ void leave_a_paused_leader(TaskWorld& world) {
 
 // A relay repeats the pull, or it was served just before the change.
 void keep_an_endless_pull(TaskWorld& world) {
-  world.create_stream("A");
-  add_consumer(world, "C", R"("ack_policy":"explicit")");
-  move_leader(world, "A", 1);
+  create_a_consumer_on_node_1(world);
   const bool is_planned = one_in(world, 2);
   PatientWorker served(world, 2, "served");
   world.wait(milliseconds(100));
@@ -245,6 +282,13 @@ std::vector<Task> waiting_worker_tasks() {
        .play = pull_during_a_removal,
        .nodes = {1},
        .configure = disable_index_cache},
+      {.name = "trims/held_pushes",
+       .play = push_during_a_removal,
+       .nodes = {1},
+       .configure = disable_index_cache},
+      {.name = "settings/moved_worker",
+       .play = move_the_worker_of_a_terminated_job,
+       .nodes = {3, 1}},
       {.name = "leaders/held_pin", .play = keep_a_pin_during_a_step_down, .nodes = {3}},
       {.name = "leaders/lost_pull", .play = lose_an_endless_pull, .nodes = {3}},
       {.name = "leaders/lost_pull_paused", .play = leave_a_paused_leader, .nodes = {3}},
