@@ -69,11 +69,15 @@ void store_readings(TaskWorld& world) {
       slow_purge_messages);
 }
 
-// The disks are slow, so that the purge outlasts the wait of a leader transfer.
-void begin_slow_purge(TaskWorld& world, std::uint64_t keep) {
+void slow_down_disks(TaskWorld& world) {
   for (Node& node : world.nodes()) {
     node.slow_disks(milliseconds(120), world.now() + seconds(8));
   }
+}
+
+// The disks are slow, so that the purge outlasts the wait of a leader transfer.
+void begin_slow_purge(TaskWorld& world, std::uint64_t keep) {
+  slow_down_disks(world);
   world.send({"$JS.API.STREAM.PURGE.A",
               "purged",
               {},
@@ -194,7 +198,7 @@ void purge_a_sourced_counter(TaskWorld& world) {
   require_one_increment_after_the_purge(world);
 }
 
-// The source replaces half of the values that the purge keeps.
+// The source replaces the oldest values that the purge keeps, which it counts last.
 void keep_the_keys_of_a_source(TaskWorld& world) {
   world.create_stream("E");
   world.create_stream("A", std::string(one_per_subject) +
@@ -202,12 +206,14 @@ void keep_the_keys_of_a_source(TaskWorld& world) {
                                R"([{"src":"E.*","dest":"A.sensor.$1"}]}])");
   publish_many(
       world, [](std::uint64_t at) { return "A.sensor." + number_text(at); }, slow_purge_messages);
-  begin_slow_purge(world, kept_messages);
-  for (std::uint64_t newest = 1; newest <= kept_messages / 2; ++newest) {
-    world.send({"E." + number_text(slow_purge_messages - newest), {}, {}, "new"});
+  constexpr std::uint64_t purged = 1000;
+  begin_slow_purge(world, slow_purge_messages - purged);
+  for (std::uint64_t key = purged; key < purged + 50; ++key) {
+    world.send({"E." + number_text(key), {}, {}, "new"});
   }
   world.wait(seconds(20));
-  require(messages_in(world) == kept_messages, "a purge keeps other keys than the newest");
+  require(messages_in(world) == slow_purge_messages - purged,
+          "a purge keeps other keys than the newest");
 }
 
 void purge_the_counter_of_a_device(TaskWorld& world) {
@@ -227,13 +233,15 @@ void end_a_fast_batch_with_a_rollup(TaskWorld& world) {
   world.create_stream("A", R"(,"allow_rollup_hdrs":true,"allow_batched":true)");
   store_readings(world);
   world.subscribe("batch.>");
-  world.send({"A.sensor.0", "batch.id.10.fail.1.2.$FI", with_headers("Nats-Rollup: all"), "x"});
+  slow_down_disks(world);
+  world.send({"A.sensor.0", "batch.id.10.fail.1.2.$FI", with_headers("Nats-Rollup: sub"), "x"});
   world.eventually(seconds(30), "a batch is not confirmed", [&world] {
     return std::ranges::any_of(world.take_received(), [](const Frame& frame) {
       return mentions(frame.payload(), R"("count":1)");
     });
   });
-  require(messages_in(world) == 1, "a batch is confirmed before its rollup is done");
+  require(messages_in(world) == slow_purge_messages - slow_purge_messages / sensor_subjects + 1,
+          "a batch is confirmed before its rollup is done");
 }
 
 // Keys expire faster than the links carry their markers, which exceed max_msg_size. Either the
