@@ -127,11 +127,10 @@ struct DateWill {
 struct Visit {
   std::string client_id;
   std::uint64_t seen_index = 0;  // as in Connect
-  std::uint32_t expiry = 0;
-  std::string will;  // only a delayed one that is still to be published
-  std::uint32_t will_delay = 0;
+  GatewayTime arrived_at = 0;
+  bool keeps_will = false;  // it left without a DISCONNECT, and had a delayed will
   static auto fields(auto& v) {
-    return std::tie(v.client_id, v.seen_index, v.expiry, v.will, v.will_delay);
+    return std::tie(v.client_id, v.seen_index, v.arrived_at, v.keeps_will);
   }
 };
 

@@ -240,6 +240,36 @@ void return_to_the_first_server(TaskWorld& world) {
   valve.disconnect();
 }
 
+// The device leaves a connection from an outage behind on a server that then hangs. That one had
+// asked for a short expiry. Its server returns in a later term.
+void leave_a_stale_connection(TaskWorld& world) {
+  MqttDevice valve(world, valve_settings);
+  MqttSettings settings = valve_settings;
+  settings.session_seconds = 3;
+  MqttDevice stale(world, settings);
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  stale.server = &world.nodes()[0];
+  valve.server = sensor.server = &world.nodes()[1];
+  valve.subscribe();
+  valve.leave();
+  world.wait(seconds(1));
+  world.inject({FaultKind::crash, {1, 2}, {}, 5'000'000, 0});
+  stale.connect();
+  world.inject({FaultKind::freeze, {0}, {}, 25'000'000, 0});
+  world.wait(seconds(10));
+  valve.connect();
+  valve.leave();
+  world.wait(milliseconds(300));
+  sensor.send({"home/valve", 1, 1, false});
+  sensor.await_replies();
+  sensor.disconnect();
+  world.inject({FaultKind::crash, {1, 2}, {}, 1'000'000, 0});
+  world.wait(seconds(40));
+  stale.disconnect();
+  valve.listen_for(1);
+  valve.disconnect();
+}
+
 // A device that subscribes only to a new session would find this one present.
 void give_up_connecting(TaskWorld& world) {
   MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
@@ -270,6 +300,7 @@ std::vector<Task> mqtt_sleeper_tasks() {
       {.name = "features/mqtt_timely_return", .play = return_just_in_time<false>, .nodes = {3, 1}},
       {.name = "features/mqtt_timely_visit", .play = return_just_in_time<true>, .nodes = {3, 1}},
       {.name = "features/mqtt_timely_boot", .play = return_to_the_first_server, .nodes = {3}},
+      {.name = "features/mqtt_stale_settings", .play = leave_a_stale_connection, .nodes = {3}},
       {.name = "features/mqtt_abandoned_connect", .play = give_up_connecting, .nodes = {3, 1}},
       {.name = "features/mqtt_hasty_reports", .play = report_without_waiting, .nodes = {3, 1}},
       {.name = "features/mqtt_hasty_overload", .play = report_too_often, .nodes = {3, 1}},

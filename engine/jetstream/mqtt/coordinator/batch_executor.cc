@@ -120,7 +120,7 @@ Verdict BatchExecutor::execute(const Command& command) {
     return backfill(*late);
   }
   if (const auto* const visit = std::get_if<Visit>(&command.action)) {
-    lifecycle_.on_visit(*visit);
+    lifecycle_.on_visit(*visit, channel_.translate(visit->arrived_at).at);
     return Verdict::done;
   }
   Session* const session = log_.table.find(channel_.gateway(), command.connection);

@@ -117,6 +117,11 @@ Verdict Lifecycle::adopt(GatewayId gateway, ConnectionNumber connection, const C
   }
   Connect current = request;
   current.seen_index = session->connect_index;
+  if (may_be_stale) {  // the session's own settings may be the later ones
+    current.expiry = std::max(request.expiry, session->expiry);
+    current.will = session->will;
+    current.will_delay = session->will_delay;
+  }
   const Verdict verdict = attach(gateway, connection, current, true);
   return may_be_stale && verdict == Verdict::session_present ? Verdict::outdated : verdict;
 }
@@ -171,29 +176,35 @@ void Lifecycle::on_disconnect(Session& session, const Disconnect& request,
     return;
   }
   feeds_.close(session);
-  const std::uint64_t now = log_.wall_milliseconds();
-  const std::uint64_t will_left = (std::max(earlier->will_due, now) - now) / 1000;
-  restart_offline(session, earlier->expiry, earlier->will,
-                  static_cast<std::uint32_t>(std::min<std::uint64_t>(will_left, earlier->expiry)));
+  log_.change(session,
+              SessionDisconnected{earlier->disconnected_at, earlier->expiry, session.sent});
+  log_.change(session, SessionConnected{0, 0, session.connect_index, earlier->expiry, earlier->will,
+                                        earlier->will_delay});
   if (earlier->will_sequence != 0) {
     log_.change(session, WillDated{earlier->will_sequence});
   }
+  session.offline_since = earlier->offline_since;
 }
 
-void Lifecycle::on_visit(const Visit& visit) {
-  Session* const session = log_.table.find(visit.client_id);
-  if (session != nullptr && !session->is_connected() &&
-      visit.seen_index >= session->connect_index) {
-    log_.context.step.work.charge(40 + visit.will.size() / 4);
-    restart_offline(*session, visit.expiry, visit.will, visit.will_delay);
+void Lifecycle::on_visit(const Visit& visit, Instant arrived_at) {
+  Session* session = log_.table.find(visit.client_id);
+  if (session == nullptr || session->is_connected()) {
+    return;
   }
-}
-
-void Lifecycle::restart_offline(Session& session, std::uint32_t expiry, std::string_view will,
-                                std::uint32_t will_delay) {
-  log_.change(session, SessionDisconnected{log_.wall_milliseconds(), expiry, session.sent});
-  log_.change(session, SessionConnected{0, 0, session.connect_index, expiry, will, will_delay});
-  session.offline_since = log_.context.step.now;
+  const std::uint64_t wall = log_.wall_milliseconds();
+  const Duration age = std::max(log_.context.step.now - arrived_at, Duration());
+  const std::uint64_t arrival =
+      wall - std::min(wall, static_cast<std::uint64_t>(age.nanoseconds / 1'000'000));
+  settle(*session, arrival);
+  session = log_.table.find(visit.client_id);
+  if (session == nullptr) {
+    return;
+  }
+  if (!visit.keeps_will && !session->will.empty() && visit.seen_index >= session->connect_index) {
+    log_.change(*session, WillCleared());
+  }
+  log_.change(*session, SessionDisconnected{wall, session->expiry, session->sent});
+  session->offline_since = log_.context.step.now;
 }
 
 void Lifecycle::disconnect(Session& session, const Disconnect& request,

@@ -23,7 +23,8 @@ class Lifecycle {
   // disconnect() at the gateway's request. It undoes a CONNECT whose client got no CONNACK.
   void on_disconnect(Session& session, const Disconnect& request,
                      const std::optional<PublishTime>& will_time = std::nullopt);
-  void on_visit(const Visit& visit);
+  // Starts the expiry and will delay again, unless they had ended when the client arrived.
+  void on_visit(const Visit& visit, Instant arrived_at);
   // May remove the session. The will counts as published at `will_time`, by default now.
   void disconnect(Session& session, const Disconnect& request,
                   const std::optional<PublishTime>& will_time = std::nullopt);
@@ -47,9 +48,6 @@ class Lifecycle {
   Verdict attach(GatewayId gateway, ConnectionNumber connection, const Connect& request,
                  bool is_adopted);
   bool admits_session(const Connect& request) const;
-  // Its expiry and will delay start now. The gate lets a CONNECT that already waits go first.
-  void restart_offline(Session& session, std::uint32_t expiry, std::string_view will,
-                       std::uint32_t will_delay);
   bool has_clock_jumped() const;
   void correct_offline_times();
   bool evict(const Session& session, GatewayId successor, Duration waited);

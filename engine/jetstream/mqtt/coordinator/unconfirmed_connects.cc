@@ -9,8 +9,9 @@ namespace rubus::mqtt_state {
 void UnconfirmedConnects::note(const Session& session) {
   ensure(!session.is_connected() && !earlier_.contains(session.number),
          "a session has one connection");
-  Earlier earlier{session.expiry, session.will, session.deadline().value_or(0),
-                  session.will_sequence};
+  Earlier earlier{session.expiry,          session.will,
+                  session.will_delay,      session.will_sequence,
+                  session.disconnected_at, session.offline_since};
   memory_.add(earlier.memory_bytes());
   earlier_.emplace(session.number, std::move(earlier));
 }

@@ -17,8 +17,10 @@ class UnconfirmedConnects {
   struct Earlier {
     std::uint32_t expiry = 0;
     std::string will;
-    std::uint64_t will_due = 0;  // milliseconds since 1970
+    std::uint32_t will_delay = 0;
     std::uint64_t will_sequence = 0;
+    std::uint64_t disconnected_at = 0;
+    Instant offline_since;
 
     std::uint64_t memory_bytes() const { return 2 * sizeof *this + will.size(); }
   };

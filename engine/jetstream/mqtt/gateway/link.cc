@@ -255,6 +255,7 @@ void Link::adopt(bool is_as_guessed, const Outcome& outcome) {
     return;
   }
   drop_held();
+  confirm_connack();
   mqtt::SessionClient* const client = client_;
   const bool is_present = outcome.verdict != Verdict::done;
   // A session that was just created must not count as present at the next attempt.
@@ -323,8 +324,7 @@ void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Dura
   }
   if (is_opened_ && is_connecting()) {
     drop_held();
-    // With an expiry, a Disconnect does not undo the CONNECT.
-    expiry = connecting_->leave(expiry, end != mqtt::SessionEnd::discard_will && will_.has_delay());
+    connecting_->is_submitted() ? confirm_connack() : connecting_->note_visit(will_.is_owed(end));
   }
   will_.close({end, expiry, silence, is_opened_, !is_connecting() || connecting_->is_submitted(),
                !is_connecting()});

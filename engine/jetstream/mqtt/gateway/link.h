@@ -99,6 +99,8 @@ class Link final : public mqtt::SessionLink {
   void open(bool is_present, const std::vector<StateSubscription>& subscriptions);
   void open_locally();
   void adopt(bool is_as_guessed, const Outcome& outcome);
+  // Or the coordinator would undo a CONNECT that this gateway has answered on its own.
+  void confirm_connack() { commands_.push(context_.commands, Resume{0}); }
   void drop_held();
   void settle_will();
   void disconnect_if_due();

@@ -30,7 +30,10 @@ class LinkWill {
   LinkWill& operator=(const LinkWill&) = delete;
 
   const std::string& encoded() const { return encoded_; }  // empty: there is none
-  bool has_delay() const { return has_delay_; }
+  // After that end, and its delay.
+  bool is_owed(mqtt::SessionEnd end) const {
+    return has_delay_ && end != mqtt::SessionEnd::discard_will;
+  }
   bool is_for(std::string_view subject) const { return will_.retain && will_.subject == subject; }
   void on_publish(const StateMessage& message) {
     if (message.retain && is_for(message.subject)) {

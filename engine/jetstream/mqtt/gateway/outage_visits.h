@@ -19,19 +19,15 @@ class OutageVisits {
 
   explicit OutageVisits(StepContext& step) : memory_(step.memory, MemoryUse::queues) {}
 
-  // Replaces the client's earlier visit. It is dropped if the table would exceed `bytes_max`.
-  void add(Visit visit, Instant arrived_at, std::uint64_t bytes_max) {
+  // Joins the client's earlier visit. It is dropped if the table would exceed `bytes_max`.
+  void add(const Visit& visit, Instant arrived_at, std::uint64_t bytes_max) {
     if (const auto earlier = unsent_.find(visit.client_id); earlier != unsent_.end()) {
-      memory_.set(memory_.bytes() - bytes_of(earlier->second));
-      unsent_.erase(earlier);
-    }
-    if (memory_.bytes() + bytes_of(visit) <= bytes_max) {
+      earlier->second.keeps_will = earlier->second.keeps_will && visit.keeps_will;
+    } else if (memory_.bytes() + bytes_of(visit) <= bytes_max) {
       memory_.add(bytes_of(visit));
       since_ = std::min(since_, arrived_at);
-      std::string client_id = visit.client_id;
-      unsent_.emplace(std::move(client_id), std::move(visit));
+      unsent_.emplace(visit.client_id, visit);
     }
-    reset_if_done();
   }
   // Each needs a call of on_settled().
   Table take() {
@@ -41,16 +37,13 @@ class OutageVisits {
   void on_settled(const Visit& visit) {
     --unsettled_;
     memory_.set(memory_.bytes() - bytes_of(visit));
-    reset_if_done();
+    since_ = unsent_.empty() && unsettled_ == 0 ? Instant::never() : since_;
   }
   // When the first of these clients arrived.
   Instant since() const { return since_; }
 
  private:
-  static std::uint64_t bytes_of(const Visit& visit) {
-    return 256 + 2 * visit.client_id.size() + visit.will.size();
-  }
-  void reset_if_done() { since_ = unsent_.empty() && unsettled_ == 0 ? Instant::never() : since_; }
+  static std::uint64_t bytes_of(const Visit& visit) { return 256 + 2 * visit.client_id.size(); }
 
   Table unsent_;
   std::uint64_t unsettled_ = 0;

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "engine/jetstream/mqtt/gateway/gateway_context.h"
 #include "engine/jetstream/mqtt/gateway/session_guess.h"
@@ -74,14 +73,13 @@ class PendingConnect {
     return guess_.has_value() && guess_->matches(outcome);
   }
 
-  // That connection ends before its adoption. Returns the expiry of its session.
-  std::uint32_t leave(std::optional<std::uint32_t> expiry, bool keeps_will) {
-    Visit visit{request_.client_id, request_.seen_index, expiry.value_or(request_.expiry),
-                keeps_will ? request_.will : std::string(), request_.will_delay};
-    if (!is_submitted_ && guess_.has_value() && guess_->is_present) {
-      context_.visits.add(std::move(visit), arrived_at_, context_.pending_bytes_max());
+  // That connection ends before the coordinator has heard of it.
+  void note_visit(bool keeps_will) {
+    if (guess_.has_value() && guess_->is_present) {
+      const GatewayTime arrival = context_.clock(context_.step.now - arrived_at_);
+      context_.visits.add({request_.client_id, request_.seen_index, arrival, keeps_will},
+                          arrived_at_, context_.pending_bytes_max());
     }
-    return expiry.value_or(request_.expiry);
   }
 
   bool may_miss_messages = false;  // until it is adopted, even if it subscribes only later

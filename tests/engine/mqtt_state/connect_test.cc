@@ -1,4 +1,4 @@
-// A CONNECT that the server refuses leaves the session of its client id as it was.
+// What a CONNECT does to a stored session if the server refuses it, or admits it during an outage.
 #include <gtest/gtest.h>
 
 #include <cstddef>
@@ -54,15 +54,14 @@ TEST_F(RefusedConnect, keeps_the_expiry_and_the_queue) {
   EXPECT_TRUE(has(greeting, "open"));
 }
 
-TEST_F(RefusedConnect, neither_cancels_nor_postpones_a_delayed_will) {
+TEST_F(RefusedConnect, does_not_move_a_delayed_will) {
   const int watcher = clean_subscriber("watcher");
   leave_and_lower_the_limit();
-  for (int attempt = 0; attempt < 2; ++attempt) {
+  for (int attempt = 0; attempt < 18; ++attempt) {
     expect_refusal(an_hour);
-    EXPECT_EQ(wait(watcher, seconds(3)), "");
+    EXPECT_EQ(wait(watcher, milliseconds(500)), "");
   }
-  expect_refusal(an_hour);
-  EXPECT_EQ(count_of(wait(watcher, milliseconds(4500)), "offline"), 1U);
+  EXPECT_EQ(count_of(wait(watcher, milliseconds(1500)), "offline"), 1U);
 }
 
 TEST_F(RefusedConnect, evicts_no_client_if_its_connack_is_too_large) {
@@ -70,6 +69,30 @@ TEST_F(RefusedConnect, evicts_no_client_if_its_connack_is_too_large) {
   expect_refusal(an_hour + property('\x27', 8));
   EXPECT_FALSE(stage->shard.is_closed(first));
 }
+
+class Visits : public RefusedConnect {
+ protected:
+  // The device's connection breaks, and the disk hangs for longer than its will delay. It comes
+  // back for a moment after `absence`.
+  bool is_will_published_after(Duration absence) {
+    const int watcher = subscriber("watcher");
+    stage->shard.hang_up(connect_device(an_hour));
+    stage->shard.advance(milliseconds(100));
+    stage->shard.stall_disk(true);
+    connect_clean("sensor");
+    stage->shard.advance(absence);
+    const int device = connect_device(an_hour);
+    EXPECT_FALSE(greeting.empty());
+    send(device, packet(0xE0, ""));
+    stage->shard.advance(seconds(8));
+    stage->shard.stall_disk(false);
+    return has(wait(watcher, seconds(20)), "offline");
+  }
+};
+
+TEST_F(Visits, cancel_a_will_in_time) { EXPECT_FALSE(is_will_published_after(seconds(6))); }
+
+TEST_F(Visits, leave_a_will_that_was_due) { EXPECT_TRUE(is_will_published_after(seconds(12))); }
 
 }  // namespace
 }  // namespace rubus::test
