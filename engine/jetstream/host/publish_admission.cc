@@ -304,19 +304,22 @@ void PublishAdmission::process(const PublishCommand& publish) {
   const Result result = is_counter()
                             ? store_increment(message, headers)
                             : validate_and_store(message, headers, source, is_letter || is_copy);
-  if ((stream_.config().durability == Durability::replicated || stream_.config().is_async) &&
-      (is_letter || dead_letter_hops(message.headers()) > 0)) {
-    replies_.require_disks();  // the reply lets another stream drop its copy
+  const bool needs_disk =
+      (stream_.config().durability == Durability::replicated || stream_.config().is_async) &&
+      (is_letter || dead_letter_hops(message.headers()) > 0);
+  if (needs_disk) {
+    host_.writer().require_disks();  // the reply lets another stream drop its copy
   }
   const bool may_repeat_rollup = trims > 0 && result.kind == PublishVerdict::Kind::duplicate &&
                                  !headers.rollup.empty() && host_.admits_trim_waiters();
-  answer_single(reply, result, stream_.trims().size() > trims || may_repeat_rollup);
+  answer_single(reply, result, stream_.trims().size() > trims || may_repeat_rollup, needs_disk);
 }
 
 // A large rollup, or its retry, is confirmed when the earlier messages are gone.
 [[gnu::always_inline]] inline void PublishAdmission::answer_single(std::string_view reply,
                                                                    const Result& result,
-                                                                   bool began_trim) {
+                                                                   bool began_trim,
+                                                                   bool needs_disk) {
   const std::string_view more = result.kind == PublishVerdict::Kind::duplicate
                                     ? std::string_view(",\"duplicate\": true")
                                     : std::string_view();
@@ -330,7 +333,7 @@ void PublishAdmission::process(const PublishCommand& publish) {
   } else if (!result.counter_value.empty()) {
     replies_.confirm(reply, result.sequence, R"(,"val":")" + result.counter_value + "\"");
   } else {
-    replies_.confirm(reply, result.sequence, more);
+    replies_.confirm(reply, result.sequence, more, needs_disk);
   }
 }
 

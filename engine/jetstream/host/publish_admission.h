@@ -109,7 +109,8 @@ class PublishAdmission {
                       std::string_view reply);
   void publish_fast(const FastBatches::Request& request, const MessageView& message,
                     const PublishHeaders& headers, const Slice* source, std::string_view reply);
-  void answer_single(std::string_view reply, const Result& result, bool began_trim);
+  void answer_single(std::string_view reply, const Result& result, bool began_trim,
+                     bool needs_disk);
   // Replies to the message of a fast batch that had this result. May end `batch`.
   void answer_fast(const FastBatches::Request& request, FastBatches::Batch& batch,
                    const Result& result, bool is_first, std::string_view reply);

@@ -11,23 +11,17 @@ namespace rubus {
 PublishReplies::PublishReplies(JetStreamContext& context, StreamReplica& host)
     : context_(context), host_(host) {}
 
-void PublishReplies::require_disks() {
-  host_.writer().require_disks();
-  needs_disk_until_ = host_.log().last();
-}
-
-void PublishReplies::answer(std::string_view reply, std::string_view text) {
+void PublishReplies::answer(std::string_view reply, std::string_view text, bool needs_disk) {
   // While the stream moves it has followers, and another leader may truncate its log.
-  if (host_.stream().config().is_async && !host_.log().has_followers() &&
-      host_.log().durable() >= needs_disk_until_) {
+  if (host_.stream().config().is_async && !host_.log().has_followers() && !needs_disk) {
     context_.post.send(host_.account(), reply, text);
   } else {
     host_.answer(reply, text);
   }
 }
 
-void PublishReplies::confirm(std::string_view reply, std::uint64_t sequence,
-                             std::string_view more) {
+void PublishReplies::confirm(std::string_view reply, std::uint64_t sequence, std::string_view more,
+                             bool needs_disk) {
   if (reply.empty()) {
     return;
   }
@@ -37,7 +31,7 @@ void PublishReplies::confirm(std::string_view reply, std::uint64_t sequence,
   char* const text =
       scratch_of(ack_text_, ack_prefix_size_ + number_text_size_max + more.size() + 1);
   char* const end = put_text(sequences_.write(text + ack_prefix_size_, sequence), more);
-  answer(reply, text_between(text, put_text(end, "}")));
+  answer(reply, text_between(text, put_text(end, "}")), needs_disk);
 }
 
 // Neither the name nor the domain can change.

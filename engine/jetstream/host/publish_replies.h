@@ -18,11 +18,11 @@ class PublishReplies {
  public:
   PublishReplies(JetStreamContext& context, StreamReplica& host);
 
-  // The next reply waits until the log so far is on disk, whatever the stream's settings.
-  void require_disks();
-  void answer(std::string_view reply, std::string_view text);
+  // With `needs_disk` the reply waits for the commit also in an async stream.
+  void answer(std::string_view reply, std::string_view text, bool needs_disk = false);
   // `more` holds further JSON members.
-  void confirm(std::string_view reply, std::uint64_t sequence, std::string_view more);
+  void confirm(std::string_view reply, std::uint64_t sequence, std::string_view more,
+               bool needs_disk = false);
   // If one of its messages `began_trim`, the batch is confirmed when the earlier messages are gone.
   void confirm_batch(std::string_view reply, std::uint64_t sequence, std::string_view id,
                      std::uint64_t count, bool began_trim);
@@ -36,7 +36,6 @@ class PublishReplies {
   std::string ack_text_;             // reused
   std::size_t ack_prefix_size_ = 0;  // the part of ack_text_ before the sequence
   NumberRun sequences_;
-  std::uint64_t needs_disk_until_ = 0;  // an index of the log
 };
 
 }  // namespace rubus
