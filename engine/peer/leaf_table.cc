@@ -159,7 +159,8 @@ void LeafTable::wait(std::uint32_t number, Remote& remote, Duration delay) {
 }
 
 Duration LeafTable::pause() const {
-  return step_.options->leaf.reconnect_interval +
+  constexpr Duration interval_max = seconds(1'000'000'000);  // the sum must not overflow
+  return std::min(step_.options->leaf.reconnect_interval, interval_max) +
          nanoseconds(static_cast<std::int64_t>(
              step_.dial_jitter.below(static_cast<std::uint64_t>(jitter_max.nanoseconds))));
 }
