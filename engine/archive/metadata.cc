@@ -52,10 +52,15 @@ bool read_sequence(std::string_view digits, std::uint64_t& sequence) {
   return sequence <= sequence_max;
 }
 
+// A consumer may start at any sequence, however far beyond its stream's end.
 bool read_sequences(std::string_view json, ConsumerState::Sequences& sequences) {
   return read_members(json, [&sequences](std::string_view key, std::string_view value) {
-    return key == "consumer_seq" ? read_sequence(value, sequences.consumer)
-                                 : key != "stream_seq" || read_sequence(value, sequences.stream);
+    if (key == "stream_seq") {
+      const std::optional<std::uint64_t> sequence = parse_unsigned(value);
+      sequences.stream = std::min(sequence.value_or(0), sequence_max);
+      return sequence.has_value();
+    }
+    return key != "consumer_seq" || read_sequence(value, sequences.consumer);
   });
 }
 
@@ -243,8 +248,8 @@ std::optional<ConsumerState> read_consumer_file(std::string_view file, std::size
   if (reader.take(consumer_file_header.size()) != consumer_file_header) {
     return std::nullopt;
   }
-  state.ack_floor = {at_most(sequence_max), at_most(sequence_max)};
-  state.delivered = {at_most(sequence_max), at_most(sequence_max)};
+  state.ack_floor = {at_most(sequence_max), std::min(reader.number(), sequence_max)};
+  state.delivered = {at_most(sequence_max), std::min(reader.number(), sequence_max)};
   std::uint64_t left = at_most(entries_max);
   const auto base_time = static_cast<std::uint64_t>(left > 0 ? reader.signed_number() : 0);
   for (; left > 0 && !reader.failed(); --left) {

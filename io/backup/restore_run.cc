@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 
+#include "engine/mqtt_state/protocol.h"
 #include "io/backup/archive_check.h"
 #include "io/backup/backup_error.h"
 #include "io/backup/origin_holds.h"
@@ -105,6 +106,7 @@ class RestoreRun {
   struct Archived {
     StreamLinks links;
     std::uint64_t last_sequence = 0;
+    bool has_max_age = false;
   };
 
   bool exists(const std::string& name) const {
@@ -120,7 +122,12 @@ class RestoreRun {
     return exists(name) && !unused_.contains(name);
   }
 
-  bool has_never_held_a_message(const SavedStream& saved) {
+  // Its sessions are not messages.
+  bool is_mqtt_state(const SavedStream& saved) const {
+    return saved.name == mqtt_state::state_stream_name && client_.is_rubus();
+  }
+
+  bool was_never_used(const SavedStream& saved) {
     StreamAnswer info;
     client_.retry(
         [&](int /*attempt*/) { info = client_.request("STREAM.INFO." + saved.name, {}); });
@@ -129,8 +136,12 @@ class RestoreRun {
     // A new mirror skips to its origin's first sequence, but stays behind its archive.
     const std::uint64_t first =
         config.contains("mirror") ? saved.last_sequence : number_of(config, "first_seq");
-    return number_of(state, "messages") == 0 &&
-           number_of(state, "last_seq") < std::max<std::uint64_t>(first, 1);
+    bool is_unused = number_of(state, "messages") == 0 &&
+                     number_of(state, "last_seq") < std::max<std::uint64_t>(first, 1);
+    if (is_unused && is_mqtt_state(saved)) {
+      client_.retry([&](int /*attempt*/) { is_unused = !has_persistent_mqtt_session(client_); });
+    }
+    return is_unused;
   }
 
   // After a loss of all volumes, rubus apply creates the declared streams again, empty.
@@ -177,7 +188,8 @@ class RestoreRun {
   void examine_existing(const SavedStream& stream) {
     try {
       // With --missing, an empty archive gives no reason to replace anything.
-      if (has_never_held_a_message(stream) && (!choice_.only_missing || stream.last_sequence > 0)) {
+      if (was_never_used(stream) &&
+          (!choice_.only_missing || stream.last_sequence > 0 || is_mqtt_state(stream))) {
         unused_.insert(stream.name);
       }
       unanswered_.erase(stream.name);
@@ -252,7 +264,8 @@ class RestoreRun {
       try {
         const boost::json::object saved = read_saved_metadata(directory_.path_of(stream));
         archived_[stream.name] = {links_of_config(object_of(saved, "config")),
-                                  number_of(object_of(saved, "state"), "last_seq")};
+                                  number_of(object_of(saved, "state"), "last_seq"),
+                                  number_of(object_of(saved, "config"), "max_age") > 0};
       } catch (const BackupError&) {
         continue;  // reported when it is the stream's turn
       }
@@ -338,7 +351,7 @@ class RestoreRun {
   ReplacedStream& prepare_replacement(const SavedStream& stream) {
     if (!replaced_.contains(stream.name)) {
       check_replacement(client_, directory_.path_of(stream), stream, choice_.settings);
-      if (unused_.contains(stream.name) && !has_never_held_a_message(stream)) {
+      if (unused_.contains(stream.name) && !was_never_used(stream)) {
         throw BackupError("it has received messages meanwhile; use --overwrite to replace it");
       }
       for (const std::string& origin : listed(stream.name).origins) {
@@ -396,12 +409,18 @@ class RestoreRun {
       restore_stream(client_, folder, stream, settings);
     } else {
       replaced->replace(folder, stream, settings);
+    }
+    const bool has_expired = examine_restored(stream, settings.last_sequence_min);
+    if (replaced != nullptr && has_expired && !unused_.contains(stream.name)) {
+      spare_copies_.keep(stream.name, replaced->spare_folder());
+    } else if (replaced != nullptr) {
       spare_copies_.on_replaced(stream.name, replaced->spare_folder());
     }
-    examine_restored(stream, settings.last_sequence_min);
   }
 
-  void examine_restored(const SavedStream& stream, std::uint64_t last_mirrored) {
+  // Returns true if all of the archive's messages have expired.
+  bool examine_restored(const SavedStream& stream, std::uint64_t last_mirrored) {
+    bool has_expired = false;
     try {
       std::optional<StreamSurvey> found;
       client_.retry([&](int /*attempt*/) { found = survey_stream(client_, stream.name); });
@@ -411,6 +430,15 @@ class RestoreRun {
                               "new messages up to sequence " + number_text(last_mirrored) +
                               "; create the mirror again");
       }
+      if (found.has_value() && archived_[stream.name].has_max_age && stream.messages > 0) {
+        has_expired = found->first_sequence > archived_[stream.name].last_sequence;
+        if (has_expired || found->messages < stream.messages) {
+          remark("restore", visible_text(stream.name) +
+                                ": max_age applies to the archived messages, and only " +
+                                number_text(has_expired ? 0 : found->messages) + " of " +
+                                number_text(stream.messages) + " remain");
+        }
+      }
       if (found.has_value() && is_writable_) {
         directory_.record_restore(stream, found->created);
       }
@@ -418,6 +446,7 @@ class RestoreRun {
       remark("restore", visible_text(stream.name + ": the next backup may take it for a new " +
                                      "stream: " + error.what()));
     }
+    return has_expired;
   }
 
   BackupClient& client_;

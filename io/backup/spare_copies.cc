@@ -35,6 +35,11 @@ std::optional<std::string> SpareCopies::find_remaining_feeder(const std::string&
   return std::nullopt;
 }
 
+void SpareCopies::keep(const std::string& name, const std::filesystem::path& spare_folder) {
+  replaced_.insert(name);
+  remark("restore", visible_text(name + ": the previous stream stays in " + spare_folder.string()));
+}
+
 void SpareCopies::on_replaced(const std::string& name, const std::filesystem::path& spare_folder) {
   replaced_.insert(name);
   kept_[name] = spare_folder;

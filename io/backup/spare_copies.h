@@ -20,6 +20,8 @@ class SpareCopies {
   void expect(const std::string& name, std::optional<StreamLinks> links);
   // Its stream may be gone, and its links with it, so all spare copies stay.
   void note_damaged_archive(const std::string& name) { damaged_ = name; }
+  // The archive has brought no message back, so this copy stays whatever follows.
+  void keep(const std::string& name, const std::filesystem::path& spare_folder);
   // Deletes the spare copies that are no longer needed.
   void on_replaced(const std::string& name, const std::filesystem::path& spare_folder);
   // Names those that stay.

@@ -138,6 +138,8 @@ std::optional<StreamSurvey> survey_stream(BackupClient& client, const std::strin
   survey.links = links_of_config(object_of(info.value, "config"));
   survey.links.name = name;
   survey.created = string_of(info.value, "created");
+  survey.messages = number_of(object_of(info.value, "state"), "messages");
+  survey.first_sequence = number_of(object_of(info.value, "state"), "first_seq");
   survey.last_sequence = number_of(object_of(info.value, "state"), "last_seq");
   survey.is_held = truth_of(info.value, "rubus_held");
   // MQTT sessions change without any of these.
@@ -154,6 +156,22 @@ std::optional<std::string> creation_time_of(BackupClient& client, const std::str
     return std::nullopt;
   }
   return std::string(string_of(info.value, "created"));
+}
+
+bool has_persistent_mqtt_session(BackupClient& client) {
+  bool is_found = false;
+  for (std::uint64_t after = 0;;) {
+    const StreamAnswer page =
+        client.request("MQTT.LIST." + std::string(mqtt_state::state_stream_name),
+                       serialize(boost::json::object{{"after", after}}));
+    each_object(page.value, "sessions", [&is_found](const boost::json::object& session) {
+      is_found = is_found || truth_of(session, "persistent");
+    });
+    if (is_found || number_of(page.value, "next") <= after) {
+      return is_found;
+    }
+    after = number_of(page.value, "next");
+  }
 }
 
 }  // namespace rubus::io

@@ -30,6 +30,8 @@ struct StreamSurvey {
   // Changes with the messages, the configuration, and the consumers and their progress. Empty if
   // the server cannot report all of that.
   std::string fingerprint;
+  std::uint64_t messages = 0;
+  std::uint64_t first_sequence = 0;
   std::uint64_t last_sequence = 0;
   bool is_held = false;  // the servers move no messages to it
 };
@@ -40,5 +42,6 @@ StreamLinks links_of_config(const boost::json::object& config);
 // One attempt. Both return nothing if the stream does not exist.
 std::optional<StreamSurvey> survey_stream(BackupClient& client, const std::string& name);
 std::optional<std::string> creation_time_of(BackupClient& client, const std::string& name);
+bool has_persistent_mqtt_session(BackupClient& client);
 
 }  // namespace rubus::io

@@ -320,6 +320,18 @@ class Mqtt(GenerationsCase):
         sender.publish("home/b", "new")
         lamp.receives("new")
 
+    def test_sessions_without_messages_are_not_an_unused_stream(self):
+        node, port = self.broker()
+        self.connect(port, "lamp", clean=False, session_expiry=3600)
+        self.run_tool("backup", node)
+        self.assertIn("use --missing or --overwrite", self.run_tool("restore", node, status=1))
+
+        node, port = self.broker()
+        self.connect(port, "early").connection.close()
+        self.assertIn("replaced", self.run_tool("restore", node, "--missing"))
+        listed = self.must(node.connect(), "MQTT.LIST.$MQTT_state")["sessions"]
+        self.assertEqual([each["client_id"] for each in listed], ["lamp"])
+
 
 class Cluster(GenerationsCase):
     def test_a_backup_outlives_the_leader_and_every_replica_reports_its_age(self):

@@ -39,6 +39,27 @@ class Replacements(GenerationsCase):
         self.must(self.client, "CONSUMER.DELETE.O.rubus-restore-D")
         self.wait_for("O", messages=0, consumer_count=1)
 
+    def test_a_consumer_far_beyond_the_end_is_restored(self):
+        self.start()
+        self.add_stream(self.client, "S")
+        self.put(self.client, "S.a")
+        self.add_consumer(self.client, "S", "C")
+        self.must(self.client, "CONSUMER.RESET.S.C", {"seq": 2**63 - 1})
+        self.run_tool("backup", self.server)
+        self.run_tool("restore", self.server, "--overwrite")
+        self.wait_for("S", messages=1, consumer_count=1)
+
+    def test_an_expired_archive_leaves_the_spare_copy(self):
+        self.start()
+        self.add_stream(self.client, "S", max_age=2 * 10**9)
+        self.put(self.client, "S.old")
+        self.run_tool("backup", self.server)
+        config = self.wait_for("S", messages=0)["config"]
+        self.must(self.client, "STREAM.UPDATE.S", config | {"max_age": 0})
+        self.put(self.client, "S.new")
+        self.assertIn("only 0 of 1 remain", self.run_tool("restore", self.server, "--overwrite"))
+        self.assertEqual(len(list(self.folder.glob("replaced-S-*"))), 1)
+
     def test_a_source_knows_an_origin_that_was_recreated_before_its_restore(self):
         self.start()
         self.add_stream(self.client, "O")
