@@ -68,12 +68,15 @@ int run_list(const std::vector<std::string>& arguments) {
   if (!answer.problem.empty()) {
     return complain_of(command, answer);
   }
-  if (as_json) {
-    return print(json::serialize(streams) + "\n");
-  }
   std::string text = rows.size() > 1 ? table_text(rows) : "";
   for (const json::value& name : answer.value.at("missing").get_array()) {
     text += "Offline: " + json::serialize(name) + "\n";
+    if (as_json) {
+      remark(command.name, json::serialize(name) + " is offline, and not listed");
+    }
+  }
+  if (as_json) {
+    return print(json::serialize(streams) + "\n");
   }
   return print(text.empty() ? "No streams.\n" : text);
 }

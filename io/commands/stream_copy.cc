@@ -382,8 +382,8 @@ int fail(const std::string& where, const std::string& why) {
 }
 
 // An existing target can have lower limits than the source, or lack a consumer. Its acks hide that.
-int check_kept(StreamApi& api, const std::string& stream, std::uint64_t copied,
-               const std::string& place) {
+int check_kept(StreamApi& api, const Copy& copy, std::uint64_t copied, const std::string& place) {
+  const std::string& stream = copy.stream;
   const StreamAnswer info = api.ask("STREAM.INFO." + stream, "");
   if (!info.problem.empty()) {
     return fail(place, "the messages are copied, but cannot be counted: " + info.problem);
@@ -393,7 +393,9 @@ int check_kept(StreamApi& api, const std::string& stream, std::uint64_t copied,
     return exit_done;
   }
   const json::object& config = object_of(info.value, "config");
-  bool may_have_ended = number_of(config, "max_age") > 0 || truth_of(config, "allow_msg_ttl") ||
+  // A store also yields messages that the same limits had removed since its checkpoint.
+  bool may_have_ended = !copy.from_store.empty() || number_of(config, "max_age") > 0 ||
+                        truth_of(config, "allow_msg_ttl") ||
                         truth_of(config, "allow_msg_schedules");
   if (string_of(config, "retention") != "limits") {
     api.list("CONSUMER.LIST." + stream, "consumers", [&](const json::object& consumer) {
@@ -403,7 +405,7 @@ int check_kept(StreamApi& api, const std::string& stream, std::uint64_t copied,
   const std::string text = "the target holds only " + std::to_string(kept) +
                            " of them: check its limits, retention and consumers";
   if (may_have_ended) {
-    remark("stream copy", text + ", unless the others have expired or were consumed");
+    remark("stream copy", text + ", unless the others had ended anyway");
     return exit_done;
   }
   return fail(place, text);
@@ -441,7 +443,7 @@ int copy_from(Origin& origin, const Copy& wish, ServerConnection& here) {
       code != exit_done) {
     return code;
   }
-  if (!prepared.is_created && check_kept(api, wish.stream, copied, target_place) != exit_done) {
+  if (!prepared.is_created && check_kept(api, wish, copied, target_place) != exit_done) {
     return exit_failed;
   }
   return copied >= origin.expected

@@ -146,6 +146,25 @@ std::string export_pass(StreamReader reader, const StreamSelection& selection, c
   return reader.problem();
 }
 
+// A key that is updated before the export reaches it has left the selected sequences. Returns why
+// the export is wrong, or an empty string.
+std::string check_for_changes(StreamApi& api, const ExportOptions& options,
+                              const StreamAnswer& before, std::uint64_t exported) {
+  const StreamAnswer after = api.ask("STREAM.INFO." + options.selection.stream, "");
+  if (after.problem.empty() &&
+      string_of(after.value, "created") != string_of(before.value, "created")) {
+    return "the stream was replaced during the export";
+  }
+  const std::uint64_t held = number_of(object_of(before.value, "state"), "messages");
+  if (exported < held && options.selection.filter == ">" && !options.since.has_value() &&
+      !options.until.has_value()) {
+    remark("stream export",
+           number_text(held - exported) + " of " + number_text(held) +
+               " messages were removed or replaced before the export reached them");
+  }
+  return {};
+}
+
 }  // namespace
 
 int run_stream_export(const std::vector<std::string>& arguments) {
@@ -171,7 +190,8 @@ int run_stream_export(const std::vector<std::string>& arguments) {
   }
   ServerConnection server(login);
   StreamApi api(server);
-  if (const StreamAnswer info = select_sequences(api, login, options); !info.problem.empty()) {
+  const StreamAnswer info = select_sequences(api, login, options);
+  if (!info.problem.empty()) {
     return complain(command.name, info.problem, info.is_missing ? exit_nothing : exit_failed);
   }
   const StreamReader reader(server, login.patience, options.selection);
@@ -192,6 +212,9 @@ int run_stream_export(const std::vector<std::string>& arguments) {
       ++count;
       return options.is_csv ? options.columns.line(record) : json_line(record);
     });
+  }
+  if (problem.empty()) {
+    problem = check_for_changes(api, options, info, count);
   }
   if (!problem.empty()) {
     return complain(command.name, "stopped after " + number_text(count) + " messages: " + problem,

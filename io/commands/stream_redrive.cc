@@ -162,10 +162,10 @@ class Redrive {
         break;
       }
     }
-    print((options_.is_dry_run ? "Would redrive " : "Redrove ") + std::to_string(sent_) +
-          (sent_ == 1 ? " message" : " messages") +
-          (failed_ > 0 ? "; " + std::to_string(failed_) + " failed\n" : "\n"));
-    return failed_ > 0 ? exit_failed : exit_done;
+    const int printed = print((options_.is_dry_run ? "Would redrive " : "Redrove ") +
+                              std::to_string(sent_) + (sent_ == 1 ? " message" : " messages") +
+                              (failed_ > 0 ? "; " + std::to_string(failed_) + " failed\n" : "\n"));
+    return failed_ > 0 ? exit_failed : printed;
   }
 
  private:
@@ -247,11 +247,15 @@ class Redrive {
       }
     }
     ++sent_;
-    return print(visible_text("#" + std::to_string(sequence) + " to " + consumer + ": " +
-                              header(dead_letter_header::subject) + ", sequence " +
-                              header(dead_letter_header::sequence) + ", " +
-                              header(dead_letter_header::reason)) +
-                 note + "\n") == exit_done;
+    const int printed = print(visible_text("#" + std::to_string(sequence) + " to " + consumer +
+                                           ": " + header(dead_letter_header::subject) +
+                                           ", sequence " + header(dead_letter_header::sequence) +
+                                           ", " + header(dead_letter_header::reason)) +
+                              note + "\n");
+    if (printed != exit_done) {
+      report_failure(sequence, "stopped after this one, because the output cannot be written");
+    }
+    return printed == exit_done;
   }
 
   PatientApi api_;

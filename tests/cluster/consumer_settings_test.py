@@ -148,6 +148,10 @@ class OneServer(SettingsCase):
                 "Reason: terminated", "Detail: not  JSON"))}, set(headers))
         self.ask(self.client, "STREAM.MSG.DELETE.S", '{"seq":1}')
         self.assertIn("Would redrive 1 ", self.rubus("redrive", "D", "--dry-run"))
+        with open("/dev/full", "wb") as full:
+            self.assertEqual(subprocess.run(
+                [self.nodes[0].binary, "stream", "redrive", "D", "--dry-run", "-s",
+                 f"127.0.0.1:{self.nodes[0].client_port}"], stdout=full, check=False).returncode, 1)
         self.assertIn("Redrove 0 ", self.rubus("redrive", "D", "--filter", "s.b.>"))
         self.assertIn("Redrove 1 ", self.rubus("redrive", "D", "--filter", "s.a.>"))
         self.store("a4")

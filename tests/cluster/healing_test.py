@@ -119,6 +119,9 @@ class Healing(StreamCase):
                                 capture_output=True, text=True, check=True).stdout
         self.assertEqual(listed.count('Offline: "ONLY"'), 1, listed)
         self.assertEqual(len(listed.splitlines()), 3, listed)
+        self.assertIn('"ONLY" is offline', subprocess.run(
+            [node.binary, "stream", "ls", "--json", "--server", f"127.0.0.1:{node.client_port}"],
+            capture_output=True, text=True, check=True).stderr)
 
     def test_a_damaged_majority_keeps_its_files_until_a_majority_is_intact(self):
         saved = {}

@@ -200,6 +200,21 @@ class Export(StreamCase):
             self.assertIn(b"stream not found", running.communicate()[1])
         self.assertEqual(running.returncode, FAILED)
 
+    def test_export_reports_a_key_that_is_replaced_meanwhile(self):
+        server = self.serve()
+        self.ask(server, "request", "$JS.API.STREAM.CREATE.S", json.dumps({
+            "name": "S", "subjects": ["s.*"], "max_msgs_per_subject": 1}))
+        client = self.connect(server)
+        for key in range(2000):
+            client.pub(f"s.{key}", "x" * 1000)
+        client.replies("s.last", b"first value")
+        with subprocess.Popen([tool(), "stream", "export", "S", "--format=jsonl", "-s",
+                               self.url(server)], env=clean_environment(),
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as running:
+            running.stdout.read(1)  # the rest does not fit into the pipe
+            client.replies("s.last", b"second value")
+            self.assertIn(b"1 of 2001 messages were removed or replaced", running.communicate()[1])
+
     def test_under_its_own_name_the_program_says_more_than_nats_server(self):
         code, out, more = self.run_tool("version")
         self.assertEqual(code, 0)
