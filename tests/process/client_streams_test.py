@@ -344,7 +344,8 @@ class Copy(StreamCase):
         self.assertIn("@every 1h", self.ask(server, "stream", "get", "S", "2"))
 
     def test_a_marker_on_a_wildcard_subject_purges_nothing(self):
-        origin, server = self.serve(), self.serve("target")
+        origin = self.serve("origin", binary=tool())  # nats-server itself would purge the key
+        server = self.serve()
         self.create(origin, subject_delete_marker_ttl=60 * 10**9, max_msgs_per_subject=1)
         self.ask(origin, "request", "s.a", "value")
         with socket.create_connection(("127.0.0.1", origin.port), sp.DEADLINE_S) as client:
