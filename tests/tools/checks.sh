@@ -41,7 +41,7 @@ sanitized_ctest() {  # preset, ctest arguments
   local reports=$root/build/sanitizer-reports/$1 failed=0
   rm -rf "$reports"
   mkdir -p "$reports"
-  ASAN_OPTIONS=log_path=$reports/asan TSAN_OPTIONS=log_path=$reports/tsan \
+  ASAN_OPTIONS=log_path=$reports/asan:${ASAN_OPTIONS:-} TSAN_OPTIONS=log_path=$reports/tsan \
     UBSAN_OPTIONS=log_path=$reports/ubsan:print_stacktrace=1 \
     ctest --test-dir "build/$1" -j 2 --output-on-failure --no-tests=error \
     "${@:2}" || failed=1
@@ -62,7 +62,10 @@ command_sanitize() {
     sanitized_ctest tsan -R '^(io_test|accounts_2_shards|process_client_streams|cluster_streams)$'
   else  # the long seed ranges would exceed their time limits
     build asan-ubsan
-    sanitized_ctest asan-ubsan -L '^(unit|prop|sim|fuzz)$' -E '_seeds$|^sim_jepsen$'
+    sanitized_ctest asan-ubsan -L '^(unit|prop|fuzz)$' -LE '^sim$'
+    # Looking for uses of the stack after a return makes a simulation take 2.6 times as long.
+    ASAN_OPTIONS=detect_stack_use_after_return=0 \
+      sanitized_ctest asan-ubsan -L '^sim$' -E '_seeds$|^sim_jepsen$'
   fi
 }
 
