@@ -173,6 +173,13 @@ void subscribe_and_ask(TaskWorld& world) {
   lamp.disconnect();
 }
 
+// For the valve, which has just left.
+void queue_a_command(TaskWorld& world, MqttDevice& sensor) {
+  world.wait(milliseconds(300));
+  sensor.send({"home/valve", 1, 1, false});
+  sensor.await_replies();
+}
+
 // A command waits for a device, which returns before its session expires. The coordinator cannot
 // act on its CONNECT until afterwards. Another device's session ends meanwhile.
 // A device that sleeps again from 8 s to 15 s is never away for as long as its expiry.
@@ -189,9 +196,7 @@ void return_just_in_time(TaskWorld& world) {
     device->subscribe();
     device->disconnect();
   }
-  world.wait(milliseconds(300));
-  sensor.send({"home/valve", 1, 1, false});
-  sensor.await_replies();
+  queue_a_command(world, sensor);
   if (world.nodes().size() == 1) {
     world.inject({FaultKind::hang, {0}, {}, 12'000'000, 0});
     sensor.send({"home/other", 2, 1, true});
@@ -224,9 +229,7 @@ void return_to_the_first_server(TaskWorld& world) {
   MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
   valve.subscribe();
   valve.disconnect();
-  world.wait(milliseconds(300));
-  sensor.send({"home/valve", 1, 1, false});
-  sensor.await_replies();
+  queue_a_command(world, sensor);
   sensor.disconnect();
   world.inject({FaultKind::power_off, {0}, {}, 1'000'000, 0});
   world.inject({FaultKind::power_off, {1, 2}, {}, 14'000'000, 0});
@@ -259,9 +262,7 @@ void leave_a_stale_connection(TaskWorld& world) {
   world.wait(seconds(10));
   valve.connect();
   valve.leave();
-  world.wait(milliseconds(300));
-  sensor.send({"home/valve", 1, 1, false});
-  sensor.await_replies();
+  queue_a_command(world, sensor);
   sensor.disconnect();
   world.inject({FaultKind::crash, {1, 2}, {}, 1'000'000, 0});
   world.wait(seconds(40));
