@@ -17,5 +17,5 @@ add_library(rubus_store STATIC
 target_link_libraries(rubus_store PUBLIC rubus_base PRIVATE rubus_compression)
 
 # DurableShard: engine and store as the one object that both shells drive.
-add_library(rubus_shard STATIC durable_shard.cc read_retry.cc store_supervisor.cc)
+add_library(rubus_shard STATIC durable_shard.cc file_sizes.cc read_retry.cc store_supervisor.cc)
 target_link_libraries(rubus_shard PUBLIC rubus_engine rubus_store)

@@ -1,6 +1,7 @@
 #include "storage/read_retry.h"
 
 #include <algorithm>
+#include <cstddef>
 
 namespace rubus {
 
@@ -66,8 +67,7 @@ ReadRetry::Verdict ReadRetry::on(const DiskDone& done, Instant now, bool has_own
   return Verdict::final;
 }
 
-std::size_t ReadRetry::resubmit(std::vector<DiskOp>& disk) {
-  const std::size_t before = disk.size();
+void ReadRetry::resubmit(std::vector<DiskOp>& disk) {
   for (auto& [ticket, read] : reads_) {
     if (read.is_held) {
       read.is_held = false;
@@ -75,7 +75,6 @@ std::size_t ReadRetry::resubmit(std::vector<DiskOp>& disk) {
     }
   }
   due_at_ = Instant::never();
-  return disk.size() - before;
 }
 
 }  // namespace rubus

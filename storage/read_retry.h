@@ -5,7 +5,6 @@
 // and closes the store if the probe fails.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -19,14 +18,14 @@ class ReadRetry {
  public:
   enum class Verdict : std::uint8_t { not_a_read, held, final };
 
-  // Remembers the operation if it is a read.
+  // Remembers the operation if it is a new read.
   void track(const DiskOp& op);
   // A read that `has_own_retry` is not held, so it does not make the disk count as hung.
   Verdict on(const DiskDone& done, Instant now, bool has_own_retry);
   // When the held reads are to be repeated.
   Instant due_at() const { return due_at_; }
-  // Appends the held reads to `disk` and returns their number.
-  std::size_t resubmit(std::vector<DiskOp>& disk);
+  // Appends the held reads to `disk`.
+  void resubmit(std::vector<DiskOp>& disk);
 
  private:
   struct Read {

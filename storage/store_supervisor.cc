@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 #include <utility>
 #include <variant>
 
@@ -91,6 +92,7 @@ void StoreSupervisor::track_operations(std::size_t from) {
     ++pending_;
     const DiskOp& op = output_->disk[at];
     reads_.track(op);
+    sizes_.track(op);
     if (op.action == DiskAction::list) {
       listing_ = op.ticket;
     }
@@ -114,10 +116,26 @@ void StoreSupervisor::on(const DiskDone& done, Events& events) {
     on_mount_checked(done.status == DiskStatus::done);
   } else {
     pending_ -= std::min<std::size_t>(pending_, 1);
-    if (state_ == State::running) {
+    if (state_ != State::running) {
+      return;
+    }
+    if (const std::optional<DiskDone> error = sizes_.on(done)) {
+      on_short_read(*error, events);
+    } else {
       on_store_answer(done, events);
     }
   }
+}
+
+// Recovery starts again with a new listing, because the size can be what is out of date.
+void StoreSupervisor::on_short_read(const DiskDone& error, Events& events) {
+  if (store_->is_ready()) {
+    on_store_answer(error, events);
+    return;
+  }
+  has_write_error_ = false;
+  has_read_error_ = true;
+  close({error.report->trouble, StoreFault::damaged}, events);
 }
 
 void StoreSupervisor::on_store_answer(const DiskDone& done, Events& events) {
@@ -162,7 +180,9 @@ void StoreSupervisor::on_control_answer(const DiskDone& done, Events& events) {
   // A full disk works: the store must open so that clients can delete messages.
   if (done.status == DiskStatus::done || (done.status == DiskStatus::no_space && !is_quarantine)) {
     if (state_ == State::running) {
-      pending_ += reads_.resubmit(output_->disk);
+      const std::size_t from = output_->disk.size();
+      reads_.resubmit(output_->disk);
+      track_operations(from);
       return;
     }
     start_store();
@@ -230,6 +250,7 @@ void StoreSupervisor::close(StoreFailed failure, Events& events) {
   if (state_ == State::running) {
     replace_store();
     reads_ = {};
+    sizes_ = {};
   }
   state_ = State::closed;
   ready_since_ = Instant::never();

@@ -15,6 +15,7 @@
 
 #include "engine/base/random.h"
 #include "engine/seam/output.h"
+#include "storage/file_sizes.h"
 #include "storage/read_retry.h"
 #include "storage/store.h"
 
@@ -45,6 +46,7 @@ class StoreSupervisor {
   void replace_store();
   void start_store();
   void track_operations(std::size_t from);
+  void on_short_read(const DiskDone& error, Events& events);
   void on_store_answer(const DiskDone& done, Events& events);
   void on_control_answer(const DiskDone& done, Events& events);
   void on_mount_checked(bool is_measurable);
@@ -61,6 +63,7 @@ class StoreSupervisor {
   std::unique_ptr<Store> store_;
   std::unique_ptr<Store> draining_;  // the failed Store owns the buffers of its pending writes
   ReadRetry reads_;
+  FileSizes sizes_;
   State state_ = State::created;
   Output* output_ = nullptr;  // during a step
   Instant now_;

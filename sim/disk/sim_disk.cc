@@ -96,6 +96,9 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     if (used_bytes() + op.size > room_ || quota_bytes() + op.size > quota_) {
       return DiskStatus::no_space;
     }
+    ensure(op.file.kind != DiskFileKind::segment || op.size > 0 || !files_.contains(op.file) ||
+               size_of(op.file) == 0,
+           "the store creates no append-only segment that has content, which the shell refuses");
     files_[op.file] = {};
     files_[op.file].size = op.size;
     return DiskStatus::done;
@@ -110,7 +113,9 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     }
     files_.erase(found);
   } else if (op.action == DiskAction::read) {
-    done.bytes = Slice::copy_of(pool, read(op.file, op.offset, op.size));
+    const bool is_short = are_reads_short_ && op.file.kind == DiskFileKind::segment;
+    const std::uint64_t size = is_short ? random_.below(2) * op.size / 2 : op.size;
+    done.bytes = Slice::copy_of(pool, read(op.file, op.offset, size));
   } else if (op.action == DiskAction::truncate) {
     shorten(op.file, op.size);
     sync(found->second);

@@ -81,8 +81,11 @@ class SimDisk {
   void fail_reads(DiskStatus status, std::string_view text = {}) {
     read_status_ = status;
     unreadable_text_ = text;
+    are_reads_short_ = false;
     is_damaged_ = true;
   }
+  // Reads of segments succeed with only a part of their bytes, or none. fail_reads() ends that.
+  void shorten_reads() { are_reads_short_ = is_damaged_ = true; }
   void fill() { room_ = used_bytes(); }
   void empty() { room_ = usual_room; }
   void flip_bit(DiskFile file, std::uint64_t bit);
@@ -170,6 +173,7 @@ class SimDisk {
   std::uint64_t written_bytes_ = 0;
   DiskStatus read_status_ = DiskStatus::done;
   std::string unreadable_text_;
+  bool are_reads_short_ = false;
 };
 
 }  // namespace rubus

@@ -91,12 +91,26 @@ void fail_reads(TaskWorld& world, DiskStatus status) {
   }
 }
 
+void shorten_reads(TaskWorld& world) {
+  for (Node& node : world.nodes()) {
+    node.disk(0).shorten_reads();
+  }
+}
+
+void begin_read_errors(TaskWorld& world) {
+  if (one_in(world, 3)) {
+    shorten_reads(world);
+  } else {
+    fail_reads(world, one_in(world, 2) ? DiskStatus::failed : DiskStatus::not_found);
+  }
+}
+
 // A network volume takes writes, but for minutes cannot serve its old files.
 void wait_for_unreadable_messages(TaskWorld& world) {
   world.create_stream("A", R"(,"retention":"workqueue")");
   add_consumer(world, "C", R"("ack_policy":"explicit")");
   store_fragile_messages(world, 20, 40'000);
-  fail_reads(world, one_in(world, 2) ? DiskStatus::failed : DiskStatus::not_found);
+  begin_read_errors(world);
   const Duration interval = seconds(one_in(world, 2) ? 5 : 150);
   for (const Instant end = world.now() + seconds(150); world.now() < end; world.wait(interval)) {
     world.ask("$JS.API.CONSUMER.MSG.NEXT.A.C", R"({"batch":1,"expires":4000000000})");
@@ -106,6 +120,21 @@ void wait_for_unreadable_messages(TaskWorld& world) {
   world.api("STREAM.MSG.GET.A", R"({"seq":1})");  // before the consumer learns that reads work
   require(number_in(world.api("STREAM.INFO.A"), "messages") == 23, "an I/O error deletes messages");
   consume(world, "C", 23, true);
+}
+
+// A volume that returns from an outage lists its files, but reads of them end early.
+void recover_from_short_reads(TaskWorld& world) {
+  world.create_stream("A");
+  add_consumer(world, "C", R"("ack_policy":"explicit")");
+  store_messages(world, "A.a", 20);
+  shorten_reads(world);
+  for (Node& node : world.nodes()) {
+    world.inject({FaultKind::crash, {node.number()}, {}, 1'000'000, 0});
+  }
+  world.wait(seconds(2 + draw(world, 20)));
+  fail_reads(world, DiskStatus::done);
+  world.end_faults();
+  consume(world, "C", 20, true);
 }
 
 bool holds_fragile_payload(const SimDisk& disk) {
@@ -120,7 +149,7 @@ void erase_during_read_errors(TaskWorld& world) {
   require(holds_fragile_payload(world.nodes()[0].disk(0)), "the payload is not on the disk");
   world.api("STREAM.MSG.GET.A", R"({"seq":2})");  // loads the index
   world.api("STREAM.MSG.DELETE.A", R"({"seq":2})");
-  fail_reads(world, one_in(world, 2) ? DiskStatus::failed : DiskStatus::not_found);
+  begin_read_errors(world);
   world.wait(seconds(40));
   fail_reads(world, DiskStatus::done);
   world.eventually(seconds(60), "an erased message stays on a disk", [&] {
@@ -361,6 +390,10 @@ std::vector<Task> corruption_tasks() {
            .has_random_faults = false},
           {.name = "copies/unreadable_erasure",
            .play = erase_during_read_errors,
+           .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "copies/unreadable_at_start",
+           .play = recover_from_short_reads,
            .nodes = {1, 3},
            .has_random_faults = false},
           {.name = "copies/unreadable_move",

@@ -45,7 +45,7 @@ void StorageFaults::play(const Fault& fault, Node& node) {
   } else if (fault.kind == FaultKind::hang) {
     hang(node, end, fault.name == "crash");
   } else if (fault.kind == FaultKind::unreadable) {
-    fail_reads(node, end, fault.name == "missing" ? DiskStatus::not_found : DiskStatus::failed);
+    fail_reads(node, end, fault.name);
   } else {
     node.end(true);
     lose_segment(node);
@@ -131,9 +131,13 @@ void StorageFaults::hang(Node& node, Instant end, bool ends_with_crash) {
   }
 }
 
-void StorageFaults::fail_reads(Node& node, Instant end, DiskStatus status) {
+void StorageFaults::fail_reads(Node& node, Instant end, std::string_view variant) {
   excuse(node, end);
-  node.disk(0).fail_reads(status);
+  if (variant == "short") {
+    node.disk(0).shorten_reads();
+  } else {
+    node.disk(0).fail_reads(variant == "missing" ? DiskStatus::not_found : DiskStatus::failed);
+  }
   stage_.agenda.add(end, [&node] { node.disk(0).fail_reads(DiskStatus::done); });
   stage_.agenda.add(end + reopen_bound, [this, &node] { expect_reopened(node); });
 }

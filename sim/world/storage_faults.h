@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "sim/world/errands.h"
 #include "sim/world/node.h"
@@ -26,7 +27,7 @@ class StorageFaults {
   void interrupt(Node& node, Instant end);
   void lose_mount(Node& node, Instant end);
   void hang(Node& node, Instant end, bool ends_with_crash);
-  void fail_reads(Node& node, Instant end, DiskStatus status);
+  void fail_reads(Node& node, Instant end, std::string_view variant);
   void lose_segment(Node& node);
   void expect_reopened(Node& node);
   void expect_healthy_at_the_end(Node& node);
