@@ -56,6 +56,8 @@ bool ServerProcess::open_streams() {
       break;
     }
   }
+  std::uint64_t capacity = 0;
+  trouble = trouble ? trouble : data_.measure_capacity(capacity);
   if (trouble) {
     log_.fatal("Can't start JetStream: " + trouble->text);
     start_failure_ = static_cast<int>(trouble->kind);
@@ -65,7 +67,7 @@ bool ServerProcess::open_streams() {
     log_.warning(remark);
   }
   memory_room_ = most_of(memory_bytes());
-  file_room_ = most_of(data_.room_bytes());
+  file_room_ = most_of(capacity);
   print_streams();
   choose_journal_mode();
   if (const auto error = reservation_error(config_.engine, told_jetstream())) {

@@ -259,19 +259,24 @@ std::string DataDirectory::shard_folder(std::uint32_t index) const {
   return path_ + "/" + std::string(shard_begin) + std::to_string(index);
 }
 
-std::uint64_t DataDirectory::room_bytes() const {
+std::optional<DataTrouble> DataDirectory::measure_capacity(std::uint64_t& bytes) const {
   std::uint64_t held = 0;
   std::uint64_t free_bytes = 0;
   DiskOp list;
   list.action = DiskAction::list;
   for (std::uint32_t i = 0; i < shards_; ++i) {
     const DiskDone done = DiskFiles(shard_folder(i)).perform(list, {});
+    if (done.status != DiskStatus::done) {
+      return DataTrouble{DataTroubleKind::other,
+                         "cannot list " + shard_folder(i) + ": " + done.report->trouble};
+    }
     for (const DiskListing::File& file : done.report->listing.files) {
       held += file.size;
     }
     free_bytes = done.report->listing.free_bytes;
   }
-  return held + free_bytes;
+  bytes = held + free_bytes;
+  return std::nullopt;
 }
 
 }  // namespace rubus::io

@@ -52,7 +52,7 @@ class DataDirectory {
   // What the file system does not offer, each in a sentence.
   const std::vector<std::string>& remarks() const { return remarks_; }
   // What streams hold already and what is free.
-  std::uint64_t room_bytes() const;
+  std::optional<DataTrouble> measure_capacity(std::uint64_t& bytes) const;
 
  private:
   std::optional<DataTrouble> make_path();

@@ -233,8 +233,13 @@ bool is_not_offered(int error) { return error == EOPNOTSUPP || error == EINVAL |
 
 int sync_folder(int folder) { return ::fsync(folder) == 0 || is_not_offered(errno) ? 0 : errno; }
 
-DiskFiles::DiskFiles(const std::string& folder)
-    : folder_(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {}
+DiskFiles::DiskFiles(const std::string& folder) : path_(folder) { open_folder(); }
+
+void DiskFiles::open_folder() {
+  if (folder_ < 0) {
+    folder_ = ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  }
+}
 
 DiskFiles::~DiskFiles() {
   close_files();
@@ -250,6 +255,7 @@ DiskDone DiskFiles::perform(const DiskOp& op, Slice room) {
   int error = 0;
   std::size_t got = 0;
   bool is_sync = false;
+  open_folder();
   switch (op.action) {
     case DiskAction::list:
       error = list(report.listing);
@@ -357,8 +363,8 @@ int DiskFiles::list(DiskListing& listing) const {
       continue;
     }
     if (read_name(name, found.file) &&
-        ::fstatat(folder_, entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0 && errno != ENOENT) {
-      break;  // an I/O error must not make the file look missing
+        ::fstatat(folder_, entry->d_name, &facts, AT_SYMLINK_NOFOLLOW) != 0) {
+      break;  // an I/O error must not make the file look missing, and ENOENT can be one
     }
     if (!S_ISREG(facts.st_mode)) {
       listing.strange.emplace_back(name);
@@ -381,6 +387,11 @@ int DiskFiles::list(DiskListing& listing) const {
 int DiskFiles::create(const DiskOp& op) const {
   std::shared_lock lock(listing_mutex());
   const std::string name = name_of(op.file);
+  // A listing has missed this segment of an append-only journal, and the next one may show it.
+  if (struct stat facts{}; op.file.kind == DiskFileKind::segment && op.size == 0 &&
+                           ::fstatat(folder_, name.c_str(), &facts, 0) == 0 && facts.st_size > 0) {
+    return EEXIST;
+  }
   const int descriptor =
       ::openat(folder_, name.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, file_mode);
   if (descriptor < 0) {

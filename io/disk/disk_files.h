@@ -27,7 +27,7 @@ int sync_folder(int folder);
 
 class DiskFiles {
  public:
-  // `folder` is there; if it cannot be opened every operation says so.
+  // `folder` is there; if it cannot be opened, every operation tries again or fails.
   explicit DiskFiles(const std::string& folder);
   DiskFiles(const DiskFiles&) = delete;
   DiskFiles& operator=(const DiskFiles&) = delete;
@@ -51,6 +51,7 @@ class DiskFiles {
     std::uint64_t last_use = 0;
   };
 
+  void open_folder();
   int open(DiskFile file);  // or -1 and errno
   int list(DiskListing& listing) const;
   int create(const DiskOp& op) const;
@@ -60,7 +61,8 @@ class DiskFiles {
   int truncate(const DiskOp& op);
   int reload(const DiskOp& op);
 
-  int folder_;
+  std::string path_;
+  int folder_ = -1;
   std::vector<OpenFile> open_files_;
   std::uint64_t uses_ = 0;
   bool can_read_cached_ = true;  // not on FUSE, NFS or Linux before 6.5

@@ -148,7 +148,7 @@ int ShardFolder::move_aside(fs::path& destination) const {
     return failure;
   }
   fs::rename(path_, destination / path_.filename(), error);
-  return error ? error.value() : sync_directory(destination);
+  return error.value();
 }
 
 int ShardFolder::quarantine() const {
@@ -156,8 +156,13 @@ int ShardFolder::quarantine() const {
   if (const int error = move_aside(destination)) {
     return error;
   }
+  // Without the new directory, every later probe would report a lost mount.
+  const int sync_error = sync_directory(destination);
   if (::mkdir(path_.c_str(), folder_mode) != 0) {
     return errno;
+  }
+  if (sync_error != 0) {
+    return sync_error;
   }
   if (holds_only_cluster_logs(destination / path_.filename())) {
     ::unlink((destination / keep_name).c_str());

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 
 #include "tests/io/disk/test_folder.h"
@@ -105,6 +106,23 @@ TEST(DiskFiles, pieces_stand_one_behind_the_other_however_many) {
   ASSERT_EQ(folder.status(write_op(first_segment, 0, {texts.begin(), texts.end()})),
             DiskStatus::done);
   EXPECT_EQ(folder.read(first_segment, 0, whole.size()).bytes.view(), whole);
+}
+
+TEST(DiskFiles, creating_an_append_only_segment_destroys_no_existing_one) {
+  const TestFolder place;
+  Folder folder(place.path());
+  ASSERT_EQ(folder.status(create_op(first_segment, 0)), DiskStatus::done);
+  ASSERT_EQ(folder.status(write_op(first_segment, 0, {"kept"})), DiskStatus::done);
+  EXPECT_EQ(folder.status(create_op(first_segment, 0)), DiskStatus::failed);
+  EXPECT_EQ(folder.read(first_segment, 0, 4).bytes.view(), "kept");
+}
+
+TEST(DiskFiles, a_directory_that_could_not_be_opened_is_tried_again) {
+  const TestFolder place;
+  Folder folder(place.path() + "/late");
+  EXPECT_EQ(folder.status(create_op(first_segment, 0)), DiskStatus::failed);
+  std::filesystem::create_directory(place.path() + "/late");
+  EXPECT_EQ(folder.status(create_op(first_segment, 0)), DiskStatus::done);
 }
 
 TEST(DiskFiles, a_listing_tells_ours_from_others) {
