@@ -127,10 +127,10 @@ struct DateWill {
 struct Visit {
   std::string client_id;
   std::uint64_t seen_index = 0;  // as in Connect
-  GatewayTime arrived_at = 0;
+  GatewayTime left_at = 0;
   bool keeps_will = false;  // it left without a DISCONNECT, and had a delayed will
   static auto fields(auto& v) {
-    return std::tie(v.client_id, v.seen_index, v.arrived_at, v.keeps_will);
+    return std::tie(v.client_id, v.seen_index, v.left_at, v.keeps_will);
   }
 };
 

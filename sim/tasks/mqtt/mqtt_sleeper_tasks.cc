@@ -1,5 +1,6 @@
 // Commands and readings of a device which sleeps, and wakes only briefly.
 #include <algorithm>
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -221,6 +222,41 @@ void return_just_in_time(TaskWorld& world) {
   sensor.disconnect();
 }
 
+// All disks hang. The device visits one server before its session expires, and another afterwards.
+void visit_two_servers(TaskWorld& world) {
+  MqttSettings settings = valve_settings;
+  settings.session_seconds = 12;
+  MqttDevice valve(world, settings);
+  std::deque<MqttDevice> sensors;
+  for (Node& node : world.nodes()) {
+    sensors.emplace_back(
+        world, MqttSettings{.id = "sensor" + number_text(node.number()), .is_persistent = false});
+    sensors.back().server = &node;
+    sensors.back().connect();
+  }
+  valve.subscribe();
+  valve.leave();
+  const Instant left_at = world.now();
+  queue_a_command(world, sensors.front());
+  world.inject({FaultKind::hang, {0, 1, 2}, {}, 15'000'000, 0});
+  for (MqttDevice& sensor : sensors) {
+    sensor.send({"home/other", 2, 1, true});
+  }
+  const std::uint64_t first = world.random().below(3);
+  for (const std::uint64_t visit : {0U, 1U}) {
+    for (; world.now() < left_at + seconds(visit == 0 ? 7 : 14); world.wait(milliseconds(100))) {
+      std::ranges::for_each(sensors, &MqttDevice::stay_connected);
+    }
+    valve.server = &world.nodes()[(first + visit) % 3];
+    valve.connect();
+    valve.leave();
+  }
+  std::ranges::for_each(sensors, &MqttDevice::disconnect);
+  world.wait(seconds(6));
+  valve.listen_for(1);
+  valve.disconnect();
+}
+
 // After a power cut one server starts early. The device returns to it before its session expires.
 void return_to_the_first_server(TaskWorld& world) {
   MqttSettings settings = valve_settings;
@@ -300,6 +336,7 @@ std::vector<Task> mqtt_sleeper_tasks() {
       {.name = "features/mqtt_expired_in_election", .play = expire_after_an_election, .nodes = {3}},
       {.name = "features/mqtt_timely_return", .play = return_just_in_time<false>, .nodes = {3, 1}},
       {.name = "features/mqtt_timely_visit", .play = return_just_in_time<true>, .nodes = {3, 1}},
+      {.name = "features/mqtt_timely_twice", .play = visit_two_servers, .nodes = {3}},
       {.name = "features/mqtt_timely_boot", .play = return_to_the_first_server, .nodes = {3}},
       {.name = "features/mqtt_stale_settings", .play = leave_a_stale_connection, .nodes = {3}},
       {.name = "features/mqtt_abandoned_connect", .play = give_up_connecting, .nodes = {3, 1}},

@@ -21,8 +21,8 @@ class RefusedConnect : public MqttSessions {
   int connect_device(const std::string& properties) {
     const int client = stage->shard.open_peer(ConnectionKind::mqtt, {});
     const std::string will = block(property('\x18', 10)) + text("T/status") + text("offline");
-    greeting = send(client, packet(0x10, text("MQTT") + word(0x504) + word(0) + block(properties) +
-                                             text("device") + will));
+    greeting = send(client, packet(0x10, text("MQTT") + word(0x500 + will_flags) + word(0) +
+                                             block(properties) + text("device") + will));
     return client;
   }
   // The device has three subscriptions and a queued command, and may now have only two.
@@ -43,6 +43,7 @@ class RefusedConnect : public MqttSessions {
   }
 
   const std::string an_hour = property('\x11', 3600);
+  std::size_t will_flags = 0x04;
 };
 
 TEST_F(RefusedConnect, keeps_the_expiry_and_the_queue) {
@@ -88,11 +89,44 @@ class Visits : public RefusedConnect {
     stage->shard.stall_disk(false);
     return has(wait(watcher, seconds(20)), "offline");
   }
+
+  const std::string status = packet(0x31, text("T/status") + block("") + "online");
 };
 
 TEST_F(Visits, cancel_a_will_in_time) { EXPECT_FALSE(is_will_published_after(seconds(6))); }
 
 TEST_F(Visits, leave_a_will_that_was_due) { EXPECT_TRUE(is_will_published_after(seconds(12))); }
+
+TEST_F(Visits, date_the_will_after_their_own_status) {
+  const int watcher = subscriber("watcher");
+  will_flags = 0x24;  // retained
+  const int first = connect_device(an_hour);
+  send(first, status);
+  stage->shard.hang_up(first);
+  stage->shard.advance(milliseconds(100));
+  stage->shard.stall_disk(true);
+  connect_clean("sensor");
+  stage->shard.advance(seconds(6));
+  const int second = connect_device(an_hour);
+  send(second, status);
+  stage->shard.hang_up(second);
+  stage->shard.advance(seconds(2));
+  stage->shard.stall_disk(false);
+  EXPECT_TRUE(has(wait(watcher, seconds(20)), "offline"));
+}
+
+// The CONNECT was submitted before the outage was noticed.
+TEST_F(Visits, leave_no_session_that_the_client_took_for_an_old_one) {
+  connect_clean("sensor");
+  stage->shard.stall_disk(true);
+  const int device = connect_device(an_hour);
+  EXPECT_EQ(wait(device, seconds(5)).at(2), '\1');  // Session Present
+  send(device, packet(0xE0, ""));
+  stage->shard.stall_disk(false);
+  stage->shard.advance(seconds(2));
+  connect_device(an_hour);
+  EXPECT_EQ(greeting.at(2), '\0');
+}
 
 }  // namespace
 }  // namespace rubus::test

@@ -103,8 +103,7 @@ void BatchExecutor::report(const Command& command, Verdict verdict) {
         outcome.subscriptions.push_back(entry->subscription);
         log_.context.step.work.charge(10 + filter.size() / 4);
       }
-    } else if (verdict == Verdict::done || verdict == Verdict::session_present ||
-               verdict == Verdict::outdated) {
+    } else if (verdict == Verdict::done || verdict == Verdict::session_present) {
       outcome.verdict = Verdict::superseded;
     }
   }
@@ -120,7 +119,7 @@ Verdict BatchExecutor::execute(const Command& command) {
     return backfill(*late);
   }
   if (const auto* const visit = std::get_if<Visit>(&command.action)) {
-    lifecycle_.on_visit(*visit, channel_.translate(visit->arrived_at).at);
+    lifecycle_.on_visit(*visit, channel_.translate(visit->left_at));
     return Verdict::done;
   }
   Session* const session = log_.table.find(channel_.gateway(), command.connection);

@@ -92,7 +92,7 @@ Verdict Lifecycle::attach(GatewayId gateway, ConnectionNumber connection, const 
     log_.apply(SessionCreated{number, request.client_id, request.expiry > 0, 0});
     session = log_.table.find(number);
   }
-  if (session->is_persistent && !is_adopted) {
+  if (session->is_persistent && !(is_adopted && is_present)) {
     unconfirmed_.note(*session);
   }
   log_.change(*session, SessionConnected{gateway, connection, log_.host.log().last() + 1,
@@ -103,7 +103,7 @@ Verdict Lifecycle::attach(GatewayId gateway, ConnectionNumber connection, const 
 }
 
 Verdict Lifecycle::adopt(GatewayId gateway, ConnectionNumber connection, const Connect& request) {
-  const Session* const session = log_.table.find(request.client_id);
+  Session* const session = log_.table.find(request.client_id);
   if (session == nullptr) {
     return attach(gateway, connection, request, true);
   }
@@ -114,6 +114,11 @@ Verdict Lifecycle::adopt(GatewayId gateway, ConnectionNumber connection, const C
   if (may_be_stale && (is_held || session->connect_index > inherited_index_ ||
                        request.clean_start || !log_.is_dated())) {
     return Verdict::superseded;
+  }
+  if (may_be_stale && !session->is_connected()) {
+    return prolong(*session, gate_.open_at_connect(gateway)) != nullptr
+               ? Verdict::outdated
+               : attach(gateway, connection, request, true);
   }
   Connect current = request;
   current.seen_index = session->connect_index;
@@ -186,25 +191,39 @@ void Lifecycle::on_disconnect(Session& session, const Disconnect& request,
   session.offline_since = earlier->offline_since;
 }
 
-void Lifecycle::on_visit(const Visit& visit, Instant arrived_at) {
-  Session* session = log_.table.find(visit.client_id);
-  if (session == nullptr || session->is_connected()) {
-    return;
+Session* Lifecycle::prolong(Session& session, std::uint64_t until) {
+  const SessionNumber number = session.number;
+  settle(session, until);
+  Session* const kept = log_.table.find(number);
+  if (kept != nullptr) {
+    log_.change(*kept, SessionDisconnected{log_.wall_milliseconds(), kept->expiry, kept->sent});
+    kept->offline_since = log_.context.step.now;
   }
-  const std::uint64_t wall = log_.wall_milliseconds();
-  const Duration age = std::max(log_.context.step.now - arrived_at, Duration());
-  const std::uint64_t arrival =
-      wall - std::min(wall, static_cast<std::uint64_t>(age.nanoseconds / 1'000'000));
-  settle(*session, arrival);
-  session = log_.table.find(visit.client_id);
+  return kept;
+}
+
+void Lifecycle::on_visit(const Visit& visit, const PublishTime& left_at) {
+  Session* session = log_.table.find(visit.client_id);
   if (session == nullptr) {
     return;
   }
-  if (!visit.keeps_will && !session->will.empty() && visit.seen_index >= session->connect_index) {
+  const bool is_latest = visit.seen_index >= session->connect_index;
+  if (!session->is_connected()) {
+    session = prolong(*session, gate_.open_until());
+  } else if (is_latest && find_channel(channels_, session->gateway) == nullptr) {
+    disconnect(*session, {visit.keeps_will, std::nullopt});  // the client has left a lost server
+    session = log_.table.find(visit.client_id);
+  } else {
+    return;
+  }
+  if (session == nullptr || session->will.empty() || !is_latest) {
+    return;
+  }
+  if (visit.keeps_will) {
+    date_will(*session, left_at, 0);  // or the visitor's own status would suppress it
+  } else {
     log_.change(*session, WillCleared());
   }
-  log_.change(*session, SessionDisconnected{wall, session->expiry, session->sent});
-  session->offline_since = log_.context.step.now;
 }
 
 void Lifecycle::disconnect(Session& session, const Disconnect& request,

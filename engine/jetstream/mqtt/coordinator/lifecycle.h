@@ -23,8 +23,8 @@ class Lifecycle {
   // disconnect() at the gateway's request. It undoes a CONNECT whose client got no CONNACK.
   void on_disconnect(Session& session, const Disconnect& request,
                      const std::optional<PublishTime>& will_time = std::nullopt);
-  // Starts the expiry and will delay again, unless they had ended when the client arrived.
-  void on_visit(const Visit& visit, Instant arrived_at);
+  // Starts the expiry and will delay again, unless the gate has let them end.
+  void on_visit(const Visit& visit, const PublishTime& left_at);
   // May remove the session. The will counts as published at `will_time`, by default now.
   void disconnect(Session& session, const Disconnect& request,
                   const std::optional<PublishTime>& will_time = std::nullopt);
@@ -47,6 +47,8 @@ class Lifecycle {
  private:
   Verdict attach(GatewayId gateway, ConnectionNumber connection, const Connect& request,
                  bool is_adopted);
+  // Settles an offline session, and starts its expiry and will delay again. Null if it has expired.
+  Session* prolong(Session& session, std::uint64_t until);
   bool admits_session(const Connect& request) const;
   bool has_clock_jumped() const;
   void correct_offline_times();

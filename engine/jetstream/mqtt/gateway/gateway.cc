@@ -318,8 +318,9 @@ void Gateway::reconcile() {
   }
 }
 
+// A Visit dates the will, so it follows the status that its client has retained.
 void Gateway::submit_visits() {
-  if (context_.is_degraded) {
+  if (context_.is_degraded || (context_.is_ordered && context_.unstored.has_due_backfills())) {
     return;
   }
   for (const auto& [client_id, visit] : context_.visits.take()) {

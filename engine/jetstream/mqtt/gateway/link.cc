@@ -324,7 +324,7 @@ void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Dura
   }
   if (is_opened_ && is_connecting()) {
     drop_held();
-    connecting_->is_submitted() ? confirm_connack() : connecting_->note_visit(will_.is_owed(end));
+    connecting_->is_to_stand() ? confirm_connack() : connecting_->note_visit(will_.is_owed(end));
   }
   will_.close({end, expiry, silence, is_opened_, !is_connecting() || connecting_->is_submitted(),
                !is_connecting()});

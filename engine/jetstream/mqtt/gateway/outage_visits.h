@@ -23,6 +23,7 @@ class OutageVisits {
   void add(const Visit& visit, Instant arrived_at, std::uint64_t bytes_max) {
     if (const auto earlier = unsent_.find(visit.client_id); earlier != unsent_.end()) {
       earlier->second.keeps_will = earlier->second.keeps_will && visit.keeps_will;
+      earlier->second.left_at = visit.left_at;
     } else if (memory_.bytes() + bytes_of(visit) <= bytes_max) {
       memory_.add(bytes_of(visit));
       since_ = std::min(since_, arrived_at);

@@ -73,11 +73,16 @@ class PendingConnect {
     return guess_.has_value() && guess_->matches(outcome);
   }
 
+  // Whether a submitted CONNECT is to stand if its client leaves now. A session that it creates
+  // must not, if the client was told of an existing one and so has not subscribed.
+  bool is_to_stand() const {
+    return is_submitted_ && !(guess_ && guess_->is_present && guess_->connect_index == 0);
+  }
+
   // That connection ends before the coordinator has heard of it.
   void note_visit(bool keeps_will) {
     if (guess_.has_value() && guess_->is_present) {
-      const GatewayTime arrival = context_.clock(context_.step.now - arrived_at_);
-      context_.visits.add({request_.client_id, request_.seen_index, arrival, keeps_will},
+      context_.visits.add({request_.client_id, request_.seen_index, context_.clock(), keeps_will},
                           arrived_at_, context_.pending_bytes_max());
     }
   }

@@ -42,6 +42,7 @@ class UnstoredRetained {
   // The next commands to send, in turn over all topics. None until these have their outcomes.
   std::vector<Command> take_backfills();
   void on_outcome(const Backfill& backfill, Verdict verdict);
+  bool has_due_backfills() const { return !entries_.empty() && retry_at_ <= step_.now; }
   Instant backfill_at() const {
     return entries_.empty() || in_flight_ > 0 ? Instant::never() : retry_at_;
   }
