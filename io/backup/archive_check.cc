@@ -45,8 +45,8 @@ void ArchiveCheck::finish() {
   }
 }
 
-std::size_t verify_saved_stream(const std::filesystem::path& folder, const SavedStream& stream,
-                                bool decodes) {
+DecodedArchive verify_saved_stream(const std::filesystem::path& folder, const SavedStream& stream,
+                                   bool decodes) {
   constexpr std::size_t piece_size = std::size_t{128} << 10U;
   BackupChecksum checksum;
   checksum.add(read_backup_file(folder / saved_metadata_name));
@@ -67,7 +67,7 @@ std::size_t verify_saved_stream(const std::filesystem::path& folder, const Saved
   if (checksum.text() != stream.checksum) {
     throw BackupError("the files in " + folder.string() + " do not match their checksum");
   }
-  return check.largest_payload();
+  return {check.largest_payload(), check.has_mqtt_sessions()};
 }
 
 }  // namespace rubus::io

@@ -24,6 +24,7 @@ class ArchiveCheck {
   void add(std::string_view bytes);
   void finish();
   bool is_tar() const { return reader_.is_tar(); }
+  bool has_mqtt_sessions() const { return !reader_.contents().attachment.empty(); }
   std::uint64_t messages() const { return messages_; }
   std::uint64_t last_sequence() const { return last_sequence_; }  // of a message; 0: none
   std::size_t largest_payload() const { return largest_payload_; }
@@ -37,9 +38,14 @@ class ArchiveCheck {
   WallTime last_time_;
 };
 
+struct DecodedArchive {
+  std::size_t largest_payload = 0;
+  bool has_mqtt_sessions = false;
+};
+
 // Reads the files and throws unless they have the stream's checksum. With `decodes`, the archive
-// must also pass an ArchiveCheck, and the result is its largest payload.
-std::size_t verify_saved_stream(const std::filesystem::path& folder, const SavedStream& stream,
-                                bool decodes);
+// must also pass an ArchiveCheck, and the result describes it.
+DecodedArchive verify_saved_stream(const std::filesystem::path& folder, const SavedStream& stream,
+                                   bool decodes);
 
 }  // namespace rubus::io

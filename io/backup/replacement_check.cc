@@ -36,7 +36,7 @@ std::string ask_for_refusal(BackupClient& client, const boost::json::object& str
 
 void check_replacement(BackupClient& client, const std::filesystem::path& folder,
                        const SavedStream& stream, const RestoreSettings& settings) {
-  const std::size_t payload = verify_saved_stream(folder, stream, true);
+  const std::size_t payload = verify_saved_stream(folder, stream, true).largest_payload;
   if (client.is_rubus() && payload > client.connection().server().max_payload) {
     throw BackupError("the existing stream is unchanged, because an archived message of " +
                       number_text(payload) + " bytes exceeds max_payload");

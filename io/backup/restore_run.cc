@@ -106,7 +106,7 @@ class RestoreRun {
   struct Archived {
     StreamLinks links;
     std::uint64_t last_sequence = 0;
-    bool has_max_age = false;
+    bool can_expire = false;
   };
 
   bool exists(const std::string& name) const {
@@ -136,12 +136,31 @@ class RestoreRun {
     // A new mirror skips to its origin's first sequence, but stays behind its archive.
     const std::uint64_t first =
         config.contains("mirror") ? saved.last_sequence : number_of(config, "first_seq");
-    bool is_unused = number_of(state, "messages") == 0 &&
-                     number_of(state, "last_seq") < std::max<std::uint64_t>(first, 1);
-    if (is_unused && is_mqtt_state(saved)) {
-      client_.retry([&](int /*attempt*/) { is_unused = !has_persistent_mqtt_session(client_); });
+    const bool is_unused = number_of(state, "messages") == 0 &&
+                           number_of(state, "last_seq") < std::max<std::uint64_t>(first, 1);
+    return is_unused && !(is_mqtt_state(saved) && may_have_mqtt_sessions());
+  }
+
+  bool may_have_mqtt_sessions() {
+    bool has_sessions = true;
+    try {
+      client_.retry([&](int /*attempt*/) { has_sessions = has_persistent_mqtt_session(client_); });
+    } catch (const BackupError& error) {
+      remark("restore", visible_text(std::string(mqtt_state::state_stream_name) +
+                                     " counts as used, because its sessions cannot be listed: " +
+                                     error.what()));
     }
-    return is_unused;
+    return has_sessions;
+  }
+
+  bool is_archive_empty(const SavedStream& saved) const {
+    try {
+      return saved.last_sequence == 0 &&
+             !(is_mqtt_state(saved) &&
+               verify_saved_stream(directory_.path_of(saved), saved, true).has_mqtt_sessions);
+    } catch (const BackupError&) {
+      return false;  // its restore reports the damage
+    }
   }
 
   // After a loss of all volumes, rubus apply creates the declared streams again, empty.
@@ -188,8 +207,7 @@ class RestoreRun {
   void examine_existing(const SavedStream& stream) {
     try {
       // With --missing, an empty archive gives no reason to replace anything.
-      if (was_never_used(stream) &&
-          (!choice_.only_missing || stream.last_sequence > 0 || is_mqtt_state(stream))) {
+      if (!(choice_.only_missing && is_archive_empty(stream)) && was_never_used(stream)) {
         unused_.insert(stream.name);
       }
       unanswered_.erase(stream.name);
@@ -263,9 +281,10 @@ class RestoreRun {
       }
       try {
         const boost::json::object saved = read_saved_metadata(directory_.path_of(stream));
-        archived_[stream.name] = {links_of_config(object_of(saved, "config")),
-                                  number_of(object_of(saved, "state"), "last_seq"),
-                                  number_of(object_of(saved, "config"), "max_age") > 0};
+        const boost::json::object& config = object_of(saved, "config");
+        archived_[stream.name] = {
+            links_of_config(config), number_of(object_of(saved, "state"), "last_seq"),
+            number_of(config, "max_age") > 0 || truth_of(config, "allow_msg_ttl")};
       } catch (const BackupError&) {
         continue;  // reported when it is the stream's turn
       }
@@ -418,9 +437,10 @@ class RestoreRun {
     }
   }
 
-  // Returns true if all of the archive's messages have expired.
+  // Returns true if all of the archive's messages have expired, or may have.
   bool examine_restored(const SavedStream& stream, std::uint64_t last_mirrored) {
-    bool has_expired = false;
+    const bool can_expire = archived_[stream.name].can_expire && stream.messages > 0;
+    bool has_expired = can_expire;
     try {
       std::optional<StreamSurvey> found;
       client_.retry([&](int /*attempt*/) { found = survey_stream(client_, stream.name); });
@@ -430,11 +450,11 @@ class RestoreRun {
                               "new messages up to sequence " + number_text(last_mirrored) +
                               "; create the mirror again");
       }
-      if (found.has_value() && archived_[stream.name].has_max_age && stream.messages > 0) {
+      if (found.has_value() && can_expire) {
         has_expired = found->first_sequence > archived_[stream.name].last_sequence;
         if (has_expired || found->messages < stream.messages) {
           remark("restore", visible_text(stream.name) +
-                                ": max_age applies to the archived messages, and only " +
+                                ": archived messages have expired, and only " +
                                 number_text(has_expired ? 0 : found->messages) + " of " +
                                 number_text(stream.messages) + " remain");
         }

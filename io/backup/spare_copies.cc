@@ -38,11 +38,16 @@ std::optional<std::string> SpareCopies::find_remaining_feeder(const std::string&
 void SpareCopies::keep(const std::string& name, const std::filesystem::path& spare_folder) {
   replaced_.insert(name);
   remark("restore", visible_text(name + ": the previous stream stays in " + spare_folder.string()));
+  delete_unneeded();
 }
 
 void SpareCopies::on_replaced(const std::string& name, const std::filesystem::path& spare_folder) {
   replaced_.insert(name);
   kept_[name] = spare_folder;
+  delete_unneeded();
+}
+
+void SpareCopies::delete_unneeded() {
   for (auto at = kept_.begin(); damaged_.empty() && at != kept_.end();) {
     if (find_remaining_feeder(at->first).has_value()) {
       ++at;

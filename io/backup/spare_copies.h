@@ -28,6 +28,7 @@ class SpareCopies {
   void report() const;
 
  private:
+  void delete_unneeded();
   // A direct or indirect feeder that has not been replaced.
   std::optional<std::string> find_remaining_feeder(const std::string& target) const;
 

@@ -283,9 +283,9 @@ class Restores(GenerationsCase):
 
 
 class Mqtt(GenerationsCase):
-    def broker(self):
+    def broker(self, top=""):
         port = sp.free_port()
-        return self.servers(rubus(), top=f'mqtt {{ listen: "127.0.0.1:{port}" }}')[0], port
+        return self.servers(rubus(), top=f'{top}\nmqtt {{ listen: "127.0.0.1:{port}" }}')[0], port
 
     def connect(self, port, name, **options):
         connection = socket.create_connection(("127.0.0.1", port), sp.DEADLINE_S)
@@ -331,6 +331,21 @@ class Mqtt(GenerationsCase):
         self.assertIn("replaced", self.run_tool("restore", node, "--missing"))
         listed = self.must(node.connect(), "MQTT.LIST.$MQTT_state")["sessions"]
         self.assertEqual([each["client_id"] for each in listed], ["lamp"])
+
+    def test_an_empty_archive_leaves_the_state_and_its_clients(self):
+        node, port = self.broker()
+        sensor = self.connect(port, "sensor").subscribe("home/#")
+        self.run_tool("backup", node)
+        self.assertNotIn("replaced", self.run_tool("restore", node, "--missing"))
+        sensor.publish("home/a", "still here").receives("still here")
+
+    def test_a_state_whose_sessions_cannot_be_listed_counts_as_used(self):
+        node, port = self.broker("""no_auth_user: u
+            authorization { users: [{user: u, password: p,
+                                     permissions: {publish: {deny: "$JS.API.MQTT.>"}}}] }""")
+        self.connect(port, "lamp", clean=False, session_expiry=3600)
+        self.run_tool("backup", node)
+        self.assertIn("counts as used", self.run_tool("restore", node, "--missing"))
 
 
 class Cluster(GenerationsCase):

@@ -4,7 +4,7 @@ import concurrent.futures
 import json
 import random
 
-from backup_case import PEER, main, rubus, sp
+from backup_case import PEER, header, main, rubus, sp
 from generations_test import GenerationsCase
 
 ACCOUNT = "no_auth_user: u, accounts {{A {{users: [{{user: u, password: p}}], jetstream: {}}}}}"
@@ -56,6 +56,16 @@ class Replacements(GenerationsCase):
         self.run_tool("backup", self.server)
         config = self.wait_for("S", messages=0)["config"]
         self.must(self.client, "STREAM.UPDATE.S", config | {"max_age": 0})
+        self.put(self.client, "S.new")
+        self.assertIn("only 0 of 1 remain", self.run_tool("restore", self.server, "--overwrite"))
+        self.assertEqual(len(list(self.folder.glob("replaced-S-*"))), 1)
+
+    def test_an_archive_of_expired_ttls_leaves_the_spare_copy(self):
+        self.start()
+        self.add_stream(self.client, "S", allow_msg_ttl=True)
+        self.put(self.client, "S.old", "x", header("Nats-TTL: 2"))
+        self.run_tool("backup", self.server)
+        self.wait_for("S", messages=0)
         self.put(self.client, "S.new")
         self.assertIn("only 0 of 1 remain", self.run_tool("restore", self.server, "--overwrite"))
         self.assertEqual(len(list(self.folder.glob("replaced-S-*"))), 1)
