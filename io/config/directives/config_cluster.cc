@@ -145,7 +145,7 @@ void read_cluster_tls(ClusterReading& block, const Field& field) {
 
 void read_ping_interval(ClusterReading& block, const Field& field) {
   const Duration longest = ClusterOptions{}.ping_interval;
-  field.into(block.cluster.ping_interval, "ping_interval");
+  field.into_ping_interval(block.cluster.ping_interval);
   if (block.cluster.ping_interval > longest) {
     field.report.warning_without_field(field.value.place, "Cluster 'ping_interval' will reset to " +
                                                               duration_text(longest) +

@@ -162,6 +162,12 @@ void Field::into_secret(std::string& target) const {
 
 void Field::into(std::int64_t& target) const { assign(integer(), target); }
 void Field::into(Duration& target, std::string_view name) const { assign(duration(name), target); }
+void Field::into_ping_interval(Duration& target) const {
+  into(target, "ping_interval");
+  if (target < Duration()) {
+    error("ping_interval is negative, which would close every connection as stale");
+  }
+}
 void Field::into_port(std::int32_t& target) const {
   if (const std::optional<std::int64_t> port = integer()) {
     target = port_number(*port);

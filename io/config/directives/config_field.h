@@ -52,6 +52,7 @@ struct Field {
   void into_secret(std::string& target) const;  // remarks on an empty one
   void into(std::int64_t& target) const;
   void into(Duration& target, std::string_view name) const;
+  void into_ping_interval(Duration& target) const;  // refuses a negative one
   void into_port(std::int32_t& target) const;
   void into(std::uint32_t& target) const;  // a negative number counts as 0
   void into(std::optional<std::int64_t>& target) const;

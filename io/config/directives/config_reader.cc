@@ -255,7 +255,7 @@ constexpr Directive<ConfigReading> top_table[] = {
      [](Reading& r, const Field& f) { f.into(r.config.engine.limits.max_closed_clients); }},
     {"ping_interval",
      [](Reading& r, const Field& f) {
-       f.into(r.config.engine.limits.ping_interval, "ping_interval");
+       f.into_ping_interval(r.config.engine.limits.ping_interval);
      }},
     {"ping_max", [](Reading& r, const Field& f) { f.into(r.config.engine.limits.ping_max); }},
     {"write_deadline",

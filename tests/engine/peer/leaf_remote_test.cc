@@ -292,6 +292,15 @@ TEST(LeafRemote, a_lost_hub_is_dialed_again_after_a_second_for_ever) {
   }
 }
 
+TEST(LeafRemote, the_largest_reconnect_interval_does_not_overflow) {
+  Options options = leaf();
+  options.leaf.reconnect_interval = nanoseconds(INT64_MAX);
+  HubSide hub(options);
+  hub.shard.hang_up(join(hub));
+  hub.shard.advance(seconds(60));
+  EXPECT_TRUE(hub.is_quiet());
+}
+
 TEST(LeafRemote, every_address_and_every_url_is_tried_before_the_pause) {
   Options options = leaf();
   options.leaf.remotes[0].urls.push_back(url("other.example", 17014));

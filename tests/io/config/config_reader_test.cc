@@ -167,6 +167,13 @@ TEST(ConfigReader, an_unknown_name_is_told_the_nearest_known_one) {
             "  did you mean \"cert_file\"?");
 }
 
+TEST(ConfigReader, a_negative_ping_interval_is_refused) {
+  const std::string reason =
+      ": ping_interval is negative, which would close every connection as stale";
+  EXPECT_EQ(errors_of("ping_interval: \"-1s\"\n"), "f.conf:1:0" + reason);
+  EXPECT_EQ(errors_of("cluster { ping_interval: \"-1s\" }\n"), "f.conf:1:10" + reason);
+}
+
 TEST(ConfigReader, all_complaints_are_collected) {
   EXPECT_EQ(errors_of("port: true\nauthorization { users: [ {nkey: Ubad}, {user: a, foo: 1} ] }\n"
                       "debug: 5\n"),
