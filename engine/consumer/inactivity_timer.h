@@ -18,6 +18,9 @@ class InactivityTimer {
     had_client_ = has_client;
   }
 
+  // Until an ack deadline, which activity makes obsolete.
+  bool is_suspended(Instant now) const { return idle_from_ > now; }
+
   Duration idle_time(Instant now) const {
     return had_client_ ? Duration() : std::max(now - idle_from_, Duration());
   }

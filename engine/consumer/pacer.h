@@ -27,7 +27,11 @@ class Pacer {
     }
   }
   // The consumer has caught up, and new messages arrive at their original pace anyway.
-  void end_replay() { is_replaying_ = false; }
+  void end_replay() {
+    if (std::exchange(is_replaying_, false) && send_at_.has_value()) {
+      send_at_ = paid_until_;  // the awaited message is gone
+    }
+  }
   bool is_active() const { return is_replaying_ || bits_per_second_ > 0; }
 
   // Reserves a time for the next message. True once that time has come.

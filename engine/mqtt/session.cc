@@ -456,7 +456,8 @@ void Session::apply_limits() {
   }
 }
 
-void Session::on_options(const Options& /*before*/) {
+void Session::on_options(const Options& before) {
+  statistics_feed_.on_options(before);
   login_.recheck();
   const bool had_acl = permissions_ != nullptr && permissions_->acl() != nullptr;
   if (!is_closing() && account_ != nullptr && (had_acl || listener().mosquitto.is_enabled)) {

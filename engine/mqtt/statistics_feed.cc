@@ -60,6 +60,14 @@ std::vector<StatisticsFeed::Figure> StatisticsFeed::collect() const {
   };
 }
 
+// Only a session that is ready has filters. Before that, the timer has another use.
+void StatisticsFeed::on_options(const Options& before) {
+  if (step_.options->mqtt.sys_interval != before.mqtt.sys_interval && !session_.is_closing() &&
+      !session_.filters().under_sys().empty()) {
+    session_.schedule_statistics(nanoseconds(1));
+  }
+}
+
 void StatisticsFeed::on_timer() {
   const Duration interval = step_.options->mqtt.sys_interval;
   const std::vector<Filter*> filters = session_.filters().under_sys();

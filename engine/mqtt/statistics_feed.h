@@ -22,6 +22,7 @@ class StatisticsFeed {
   StatisticsFeed(Session& session, StepContext& step) : session_(session), step_(step) {}
 
   static bool is_for(std::string_view filter) { return filter.starts_with("$SYS/"); }
+  void on_options(const Options& before);
   // Sends what is due, and schedules the next call while the connection has such a filter.
   void on_timer();
 

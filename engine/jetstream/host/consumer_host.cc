@@ -64,7 +64,11 @@ void ConsumerHost::record_and_await_commit(const ConsumerEvent& event) {
 
 void ConsumerHost::note_activity() {
   if (config().inactive_threshold > Duration()) {
+    const bool was_suspended = inactivity_.is_suspended(now());
     inactivity_.on_activity(now(), has_client());
+    if (was_suspended) {
+      wake_at(inactivity_.next_check(config().inactive_threshold));
+    }
   }
 }
 

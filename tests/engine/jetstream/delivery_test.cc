@@ -297,13 +297,16 @@ TEST_F(Deliveries, a_push_consumer_follows_subscriptions_that_end_within_a_run) 
 
 TEST_F(Deliveries, inactivity_starts_at_the_last_ack_or_deadline) {
   set_up(1, R"("inactive_threshold":4000000000)");
-  pull();
-  stage.wait(seconds(33));
-  ack(1);
-  stage.wait(milliseconds(3900));
-  EXPECT_FALSE(has(info(), "error"));
-  stage.wait(milliseconds(200));
-  EXPECT_TRUE(has(info(), "10014"));
+  for (const int working : {33, 5}) {  // beyond the ack deadline, and before it
+    configure(R"("inactive_threshold":4000000000)");
+    pull();
+    stage.wait(seconds(working));
+    ack(1);
+    stage.wait(milliseconds(3900));
+    EXPECT_FALSE(has(info(), "error"));
+    stage.wait(milliseconds(200));
+    EXPECT_TRUE(has(info(), "10014"));
+  }
 }
 
 TEST_F(Deliveries, a_nak_does_not_let_a_consumer_expire_before_its_ack_wait) {
@@ -428,6 +431,11 @@ TEST_F(Deliveries, original_replay_does_not_delay_live_messages) {
   set_up(1, R"("deliver_subject":"push","replay_policy":"original")");
   stage.wait(seconds(20));
   EXPECT_EQ(messages_in(stage->ask("S.a", "x")), 1U);
+  stage->send("SUB late 3\r\n");  // its second message is purged during the wait
+  create("L", R"("deliver_subject":"late","replay_policy":"original")");
+  stage->ask("$JS.API.STREAM.PURGE.S", "");
+  stage.wait(seconds(1));
+  EXPECT_EQ(messages_in(stage->ask("S.a", "x")), 2U);
 }
 
 TEST_F(Deliveries, a_work_queue_keeps_a_message_until_its_source_has_it) {

@@ -183,5 +183,16 @@ TEST_F(SmallDisk, ARefusedMessageDoesNotReplaceALaterOneOfAnOutage) {
   expect_retained("later" + large);
 }
 
+TEST_F(MqttSessions, a_reload_turns_statistics_on_for_existing_subscribers) {
+  options.mqtt.sys_interval = {};
+  stage->shard.reload(options);
+  const int client = connect_clean("monitor");
+  send(client, packet(0x82, word(1) + text("$SYS/broker/uptime") + '\0'));
+  EXPECT_EQ(wait(client, seconds(3)), "");
+  options.mqtt.sys_interval = seconds(1);
+  stage->shard.reload(options);
+  EXPECT_GE(count_of(wait(client, milliseconds(3500)), "uptime"), 3U);
+}
+
 }  // namespace
 }  // namespace rubus::test
