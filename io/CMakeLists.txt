@@ -68,6 +68,8 @@ add_library(rubus_io STATIC
   disk/disk_files.cc
   disk/disk_threads.cc
   disk/file_system.cc
+  disk/folder_listing.cc
+  disk/offline_disk.cc
   disk/shard_folder.cc
   disk/stored_logs.cc
   history/history_files.cc

@@ -1,13 +1,14 @@
 #include "io/apply/apply_command.h"
 
 #include <chrono>
-#include <fstream>
 #include <thread>
+#include <utility>
 
 #include "engine/text/go_text.h"
 #include "io/apply/plan.h"
 #include "io/apply/yaml_tree.h"
 #include "io/client/client_command.h"
+#include "io/config/language/config_world.h"
 #include "io/process/clock_source.h"
 
 namespace rubus::io {
@@ -73,14 +74,11 @@ int carry_out(AccountSession& session, const ApplyPlan& plan, bool is_dry, bool&
 
 std::string read_declaration_file(const std::string& path) {
   constexpr std::size_t bytes_max = std::size_t{4} << 20U;
-  std::ifstream file(path == "-" ? "/dev/stdin" : path, std::ios::binary);
-  std::string text(bytes_max + 1, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!file.eof()) {
-    throw std::runtime_error("cannot be read, or is larger than 4 MiB");
+  FileReading reading = read_text_file(path == "-" ? "/dev/stdin" : path, bytes_max);
+  if (reading.error) {
+    throw std::runtime_error("cannot be read, or is larger than 4 MiB: " + *reading.error);
   }
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  return text;
+  return std::move(reading.text);
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "io/backup/backup_checksum.h"
 #include "io/backup/backup_error.h"
 #include "io/backup/lineage.h"
+#include "io/disk/folder_listing.h"
 
 namespace rubus::io {
 
@@ -77,9 +78,7 @@ BackupDirectory::BackupDirectory(std::filesystem::path root, Access access)
   if (lock_ != nullptr && !lock_->try_lock(access == Access::write)) {
     throw BackupError("another backup or restore is using " + root_.string());
   }
-  if (std::filesystem::exists(root_ / manifests_folder)) {
-    load();
-  }
+  load();
   if (access == Access::write) {
     mark_lost_manifest();
   }
@@ -89,7 +88,7 @@ BackupDirectory::BackupDirectory(std::filesystem::path root, Access access)
 void BackupDirectory::mark_lost_manifest() {
   if (const std::string name = lost_generation(); !name.empty()) {
     const std::filesystem::path manifest = root_ / manifests_folder / (name + ".json");
-    write_backup_file(manifest, {});
+    BackupFile(manifest, O_WRONLY | O_CREAT | O_EXCL).sync();
     damaged_.push_back(manifest.string());
     last_damaged_number_ = generation_number(name).value_or(0);
   }
@@ -124,9 +123,7 @@ std::string BackupDirectory::lost_generation() const {
 }
 
 void BackupDirectory::load() {
-  for (const std::filesystem::directory_entry& entry :
-       std::filesystem::directory_iterator(root_ / manifests_folder)) {
-    const std::filesystem::path& path = entry.path();
+  for (const std::filesystem::path& path : list_folder(root_ / manifests_folder)) {
     const std::optional<std::uint64_t> number = generation_number(path.filename().string());
     if (!number.has_value() || path.extension() != ".json") {
       continue;

@@ -6,10 +6,13 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "io/backup/backup_error.h"
+#include "io/disk/disk_files.h"
 
 namespace rubus::io {
 
@@ -70,11 +73,19 @@ void BackupFile::sync() const {
 }
 
 bool BackupFile::try_lock(bool is_exclusive) const {
-  return ::flock(descriptor_, (is_exclusive ? LOCK_EX : LOCK_SH) | LOCK_NB) == 0 ||
-         errno != EWOULDBLOCK;
+  if (::flock(descriptor_, (is_exclusive ? LOCK_EX : LOCK_SH) | LOCK_NB) == 0 ||
+      is_not_offered(errno) || errno == ENOLCK) {
+    return true;
+  }
+  if (errno != EWOULDBLOCK) {
+    fail("lock");
+  }
+  return false;
 }
 
-std::string read_backup_file(const std::filesystem::path& path) {
+namespace {
+
+std::string read_whole_file(const std::filesystem::path& path) {
   constexpr std::size_t piece_size = std::size_t{16} << 10U;
   constexpr std::size_t content_size_max = std::size_t{64} << 20U;
   BackupFile file(path, O_RDONLY);
@@ -85,7 +96,23 @@ std::string read_backup_file(const std::filesystem::path& path) {
       throw BackupError(path.string() + " is larger than 64 MiB");
     }
   }
+  std::error_code error;
+  if (std::filesystem::file_size(path, error) > content.size() && !error) {
+    throw BackupError("cannot read " + path.string() + ": it ended before its size");
+  }
   return content;
+}
+
+}  // namespace
+
+// Callers take an unreadable file for a damaged one, so a single error must not decide that.
+std::string read_backup_file(const std::filesystem::path& path) {
+  try {
+    return read_whole_file(path);
+  } catch (const BackupError&) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    return read_whole_file(path);
+  }
 }
 
 void write_backup_file(const std::filesystem::path& path, std::string_view content) {

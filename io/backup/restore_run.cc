@@ -106,7 +106,7 @@ class RestoreRun {
   struct Archived {
     StreamLinks links;
     std::uint64_t last_sequence = 0;
-    bool can_expire = false;
+    bool can_expire = true;  // also if its metadata could not be read
   };
 
   bool exists(const std::string& name) const {

@@ -15,6 +15,7 @@
 #include "engine/jetstream/catalogue/stored_group.h"
 #include "engine/meta/shared_log.h"
 #include "io/disk/disk_files.h"
+#include "io/disk/folder_listing.h"
 #include "io/disk/stored_logs.h"
 
 namespace rubus::io {
@@ -70,6 +71,14 @@ bool holds_only_cluster_logs(const fs::path& folder) {
     has_local_log = has_local_log || !is_shared(lost.log);
   }
   return logs.is_open() && !has_local_log;
+}
+
+bool may_be_kept(const fs::path& quarantine) {
+  try {
+    return is_listed(quarantine / keep_name);
+  } catch (const fs::filesystem_error&) {
+    return true;
+  }
 }
 
 }  // namespace
@@ -148,21 +157,15 @@ int ShardFolder::move_aside(fs::path& destination) const {
     return failure;
   }
   fs::rename(path_, destination / path_.filename(), error);
-  return error.value();
+  return error ? error.value() : sync_directory(destination);
 }
 
 int ShardFolder::quarantine() const {
   fs::path destination;
-  if (const int error = move_aside(destination)) {
-    return error;
-  }
-  // Without the new directory, every later probe would report a lost mount.
-  const int sync_error = sync_directory(destination);
-  if (::mkdir(path_.c_str(), folder_mode) != 0) {
-    return errno;
-  }
-  if (sync_error != 0) {
-    return sync_error;
+  const int error = move_aside(destination);
+  // Also after an error: without the directory, every later probe would report a lost mount.
+  if (::mkdir(path_.c_str(), folder_mode) != 0 || error != 0) {
+    return error != 0 ? error : errno;
   }
   if (holds_only_cluster_logs(destination / path_.filename())) {
     ::unlink((destination / keep_name).c_str());
@@ -179,7 +182,7 @@ int ShardFolder::discard_quarantine() const {
     const std::string name = each->path().filename().string();
     if (name.starts_with(quarantine_prefix) &&
         parse_unsigned(name.substr(quarantine_prefix.size())).has_value() &&
-        ::access((each->path() / keep_name).c_str(), F_OK) != 0 && errno == ENOENT) {
+        !may_be_kept(each->path())) {
       found.push_back(each->path());
     }
   }

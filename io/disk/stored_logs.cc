@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "io/disk/offline_disk.h"
 #include "storage/journal/compression.h"
 #include "storage/journal/message_pack.h"
 #include "storage/journal/trouble.h"
@@ -11,11 +12,9 @@
 namespace rubus::io {
 
 StoredLogs::StoredLogs(const std::string& folder, const StoreSettings& settings)
-    : StoredLogs(
-          [files = std::make_shared<DiskFiles>(folder)](const DiskOp& op, Slice buffer) {
-            return files->perform(op, std::move(buffer));
-          },
-          settings) {}
+    : StoredLogs([files = std::make_shared<OfflineDisk>(folder)](
+                     const DiskOp& op, const Slice& buffer) { return files->perform(op, buffer); },
+                 settings) {}
 
 StoredLogs::StoredLogs(Disk disk, const StoreSettings& settings)
     : disk_(std::move(disk)),

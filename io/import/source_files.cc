@@ -7,6 +7,7 @@
 #include <system_error>
 
 #include "engine/base/checksum.h"
+#include "io/disk/folder_listing.h"
 #include "io/import/import_error.h"
 
 namespace rubus::io {
@@ -58,15 +59,13 @@ WallTime modification_time(const fs::path& file) {
 
 std::vector<fs::path> subdirectories(const fs::path& parent) {
   std::vector<fs::path> found;
-  if (!fs::exists(parent)) {
-    return found;
-  }
-  for (const fs::directory_entry& entry : fs::directory_iterator(parent)) {
-    if (entry.is_directory() && !entry.path().filename().string().starts_with('.')) {
-      found.push_back(entry.path());
+  for (const fs::path& path : list_folder(parent)) {
+    // A name that is listed but missing for a moment must lead to an error, and not be skipped.
+    if (!path.filename().string().starts_with('.') &&
+        (fs::is_directory(path) || fs::symlink_status(path).type() == fs::file_type::not_found)) {
+      found.push_back(path);
     }
   }
-  std::sort(found.begin(), found.end());
   return found;
 }
 

@@ -5,6 +5,7 @@
 
 #include "engine/jetstream/host/state/source_positions.h"
 #include "engine/wire/header_read.h"
+#include "io/disk/folder_listing.h"
 #include "io/import/import_error.h"
 #include "io/import/source_files.h"
 
@@ -17,7 +18,7 @@ namespace {
 // `owner` is the key of the checksum.
 archive::Asset read_source_asset(const fs::path& directory, const std::string& owner) {
   const fs::path file = directory / "meta.inf";
-  if (!fs::exists(file) || !fs::exists(directory / "meta.sum")) {
+  if (!is_listed(file) || !is_listed(directory / "meta.sum")) {
     throw ImportError(directory.string() + ": meta.inf or meta.sum is missing");
   }
   const std::string json = read_source_file(file);
@@ -37,7 +38,7 @@ ConsumerReplica read_source_consumer(const fs::path& directory, const std::strin
   try {
     asset = read_source_asset(directory, stream + "/" + asset.name);
     consumer.configured = modification_time(directory / "meta.inf");
-    if (const fs::path file = directory / "o.dat"; fs::exists(file)) {
+    if (const fs::path file = directory / "o.dat"; is_listed(file)) {
       const std::string bytes = read_source_file(file);
       std::optional<archive::ConsumerState> state =
           archive::read_consumer_file(bytes, bytes.size());
@@ -55,11 +56,9 @@ ConsumerReplica read_source_consumer(const fs::path& directory, const std::strin
 
 std::map<std::uint64_t, fs::path> list_blocks(const fs::path& directory) {
   std::map<std::uint64_t, fs::path> blocks;
-  if (fs::exists(directory)) {
-    for (const fs::directory_entry& entry : fs::directory_iterator(directory)) {
-      if (const auto number = archive::block_number(entry.path().filename().string())) {
-        blocks[*number] = entry.path();
-      }
+  for (const fs::path& file : list_folder(directory)) {
+    if (const auto number = archive::block_number(file.filename().string())) {
+      blocks[*number] = file;
     }
   }
   return blocks;
@@ -129,7 +128,7 @@ SourceStream::SourceStream(const fs::path& directory, const Progress& progress)
 
 std::optional<archive::StreamIndex> SourceStream::read_index() {
   const fs::path file = messages_ / "index.db";
-  if (!fs::exists(file)) {
+  if (!is_listed(file)) {
     return std::nullopt;
   }
   archive::StreamIndexReader reader(replica_.asset.name, fs::file_size(file));
@@ -156,7 +155,7 @@ void SourceStream::note_source(const archive::Message& message) {
 // nats-server 2.15 writes sources.db now and then. After a crash, later messages are ahead of it.
 void SourceStream::read_source_positions() {
   archive::SourcesFile saved;
-  if (const fs::path file = directory_ / "sources.db"; fs::exists(file)) {
+  if (const fs::path file = directory_ / "sources.db"; is_listed(file)) {
     if (auto content = archive::read_sources_file(read_source_file(file))) {
       saved = std::move(*content);
     } else {
@@ -183,7 +182,7 @@ void SourceStream::read_source_positions() {
 void SourceStream::read_schedules() {
   const fs::path file = messages_ / "sched.db";
   const std::optional<archive::SchedulesFile> saved =
-      fs::exists(file) ? archive::read_schedules_file(read_source_file(file)) : std::nullopt;
+      is_listed(file) ? archive::read_schedules_file(read_source_file(file)) : std::nullopt;
   if (saved.has_value() && saved->first_due.has_value() &&
       saved->next_sequence > replica_.state.last_sequence) {
     replica_.state.sources.push_back(

@@ -68,10 +68,12 @@ ConfigWatch::Look ConfigWatch::look_at(const std::string& path) {
           nanoseconds_of(found.st_ctim)};
 }
 
-std::optional<std::string> ConfigWatch::find_changed() const {
+std::optional<std::string> ConfigWatch::find_changed() {
   const ConfigSource world = world_config_source();
   for (const ConfigFile& file : files_) {
-    if (content_hash(world.read_file(file.path)) != file.content) {
+    const FileReading reading = world.read_file(file.path);
+    is_compared_ = is_compared_ && !reading.error;  // an outage ends without a change to stat()
+    if (content_hash(reading) != file.content) {
       return file.path;
     }
   }

@@ -43,7 +43,7 @@ class ConfigWatch {
   static Look look_at(const std::string& path);
   void wait();
   void look();
-  std::optional<std::string> find_changed() const;
+  std::optional<std::string> find_changed();
 
   boost::asio::steady_timer timer_;
   const OnChange on_change_;

@@ -33,9 +33,15 @@ StoredLogs::Disk reader_of(const BlockingDisk& disk) {
   return [&disk](const DiskOp& op, const Slice& /*buffer*/) { return disk(op); };
 }
 
-bool server_would_open(const BlockingDisk& disk) {
+// Sets `io_error` to the reason of a failed operation.
+bool server_would_open(const BlockingDisk& disk, std::string& io_error) {
   bool has_failed = false;
-  StoredLogs(reader_of(disk)).open([&has_failed](const StoreEvent& event) {
+  const auto read = [&](const DiskOp& op, const Slice& /*buffer*/) {
+    DiskDone done = disk(op);
+    io_error = done.status == DiskStatus::failed ? done.report->trouble : io_error;
+    return done;
+  };
+  StoredLogs(read).open([&has_failed](const StoreEvent& event) {
     has_failed = has_failed || std::holds_alternative<StoreFailed>(event);
   });
   return !has_failed;
@@ -80,7 +86,12 @@ int run_recover(const std::vector<std::string>& arguments) {
   }
   BlockPool blocks;
   const BlockingDisk files = blocking_disk(blocks, data.shard_folder(0));
-  const bool is_whole = server_would_open(files);
+  std::string io_error;
+  const bool is_whole = server_would_open(files, io_error);
+  if (!is_whole && !io_error.empty()) {
+    return recover_failed(with_cluster_advice("the store cannot be read (" + io_error + "). " +
+                                              std::string(restore_advice)));
+  }
   const BlockingDisk disk = is_whole ? files : accept_lost_end(blocks, files);
   StoredLogs store(reader_of(disk));
   const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();

@@ -8,7 +8,7 @@
 #include <memory>
 #include <utility>
 
-#include "io/disk/disk_files.h"
+#include "io/disk/offline_disk.h"
 #include "storage/start/superblock.h"
 
 namespace rubus::io {
@@ -37,7 +37,7 @@ void forget_end(Superblock& superblock, std::uint32_t last_segment) {
 }  // namespace
 
 BlockingDisk blocking_disk(BlockPool& blocks, const std::filesystem::path& folder) {
-  return [&blocks, files = std::make_shared<DiskFiles>(folder.string())](const DiskOp& op) {
+  return [&blocks, files = std::make_shared<OfflineDisk>(folder.string())](const DiskOp& op) {
     const auto size = static_cast<std::size_t>(op.size);
     const bool has_answer = op.action == DiskAction::read || op.action == DiskAction::compress;
     return files->perform(op, has_answer ? Slice::adopt(blocks.take(size), 0, size) : Slice());

@@ -77,7 +77,11 @@ class StoreWriter {
         }
         store_.on(done, events_);
       }
-      events_.clear();
+      for (const StoreEvent& event : std::exchange(events_, {})) {
+        if (const auto* const failed = std::get_if<StoreFailed>(&event)) {
+          error_ = failed->text;
+        }
+      }
     }
   }
 

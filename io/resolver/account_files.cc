@@ -6,11 +6,12 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
-#include <fstream>
 #include <system_error>
 
 #include "engine/auth/jwt.h"
 #include "engine/auth/nkey.h"
+#include "io/config/language/config_world.h"
+#include "io/disk/folder_listing.h"
 
 namespace rubus::io {
 
@@ -59,14 +60,13 @@ std::optional<std::string> AccountFiles::list(std::vector<File>& files) const {
       }
     }
     const auto now = std::filesystem::file_time_type::clock::now();
-    for (const auto& entry : std::filesystem::directory_iterator(directory_)) {
-      const std::string name = entry.path().filename();
+    for (const std::filesystem::path& path : list_folder(directory_)) {
+      const std::string name = path.filename();
       const std::string key = name.substr(0, name.find('.'));
       const bool is_deleted = name == key + ".jwt.deleted";
       if (decode_nkey(NkeyKind::account, key) && (is_deleted || name == key + ".jwt")) {
-        files.push_back(
-            {key, is_deleted,
-             nanoseconds(std::chrono::nanoseconds(now - entry.last_write_time()).count())});
+        const std::chrono::nanoseconds age = now - std::filesystem::last_write_time(path);
+        files.push_back({key, is_deleted, nanoseconds(age.count())});
       }
     }
   } catch (const std::filesystem::filesystem_error& error) {
@@ -77,13 +77,14 @@ std::optional<std::string> AccountFiles::list(std::vector<File>& files) const {
   return std::nullopt;
 }
 
-std::string AccountFiles::read(const File& file) const {
+std::optional<std::string> AccountFiles::read(const File& file, std::string& jwt) const {
   const std::string path = path_of(file.key, file.is_deleted);
   std::error_code error;
-  const std::uintmax_t size = std::filesystem::file_size(path, error);
-  std::string text(error || size > 2 * jwt_bytes_max ? 0 : size, ' ');
-  std::ifstream(path, std::ios::binary).read(text.data(), std::ssize(text));
-  return std::string(find_jwt(text));
+  const bool is_too_large = std::filesystem::file_size(path, error) > 2 * jwt_bytes_max && !error;
+  const FileReading reading =
+      is_too_large ? FileReading() : read_text_file(path, 2 * jwt_bytes_max);
+  jwt = find_jwt(reading.text);
+  return reading.error;
 }
 
 std::optional<std::string> AccountFiles::write(const std::string& key, std::string_view jwt) const {

@@ -25,8 +25,8 @@ class AccountFiles {
 
   // Creates the directory if it is missing. The oldest file comes first.
   std::optional<std::string> list(std::vector<File>& files) const;
-  // Empty if the file cannot be read or holds no JWT.
-  std::string read(const File& file) const;
+  // `jwt` is empty if the file holds none.
+  std::optional<std::string> read(const File& file, std::string& jwt) const;
   std::optional<std::string> write(const std::string& key, std::string_view jwt) const;
   std::optional<std::string> remove(const std::string& key, bool keeps_copy) const;
   std::string path_of(const std::string& key, bool is_deleted) const;

@@ -47,16 +47,21 @@ std::optional<std::string> AccountStore::load_directory(const AccountFiles& dire
       operators_.resolver == ResolverKind::cache ? operators_.refresh_interval : Duration();
   std::ranges::stable_sort(listed, {}, &AccountFiles::File::is_deleted);
   for (const AccountFiles::File& file : listed) {
-    std::optional<std::string> error;
+    // Without this file, an older JWT from elsewhere could undo a revocation or a deletion.
+    std::string text;
+    std::optional<std::string> error = directory.read(file, text);
+    if (error) {
+      return "cannot use the resolver directory: " + *error;
+    }
     if (file.is_deleted) {
       std::string ignored;
-      if (const std::optional<Jwt> jwt = decode_jwt(directory.read(file), ignored)) {
+      if (const std::optional<Jwt> jwt = decode_jwt(text, ignored)) {
         versions_.try_emplace(file.key, Version{jwt->claims.issued_at, 0, true});
       }
     } else if (time_to_live > Duration() && file.age > time_to_live) {
       error = directory.remove(file.key, false);
     } else {
-      error = put(directory.read(file), Source::file, file.key);
+      error = put(text, Source::file, file.key);
     }
     if (error) {
       warn_("Account JWT ignored: file=" + directory.path_of(file.key, false) + ": " + *error);

@@ -4,7 +4,8 @@ if(TARGET rubus)
   add_test(NAME backup_setup COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/setup.sh)
   set_tests_properties(backup_setup PROPERTIES
     FIXTURES_SETUP backup_tools LABELS cluster TIMEOUT 1500)
-  foreach(part backup import generations consistency replacement protection offsite nights)
+  foreach(part backup import generations consistency replacement protection offsite nights
+               flaky_files)
     add_test(NAME cluster_${part} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py
                                           --servers $<TARGET_FILE:rubus>)
     set_tests_properties(cluster_${part} PROPERTIES

@@ -42,6 +42,11 @@ FileReading read_text_file(const std::string& path, std::size_t size_max) {
   while (true) {
     const ssize_t count = ::read(file, piece.data(), piece.size());
     if (count == 0) {
+      // The part that a network file system has withheld may be the permissions.
+      if (struct stat facts{}; ::fstat(file, &facts) == 0 && S_ISREG(facts.st_mode) &&
+                               std::cmp_greater(facts.st_size, reading.text.size())) {
+        reading.error = "read " + path + ": the file ended before its size";
+      }
       break;
     }
     if (count < 0 && errno == EINTR) {

@@ -1,0 +1,28 @@
+// OfflineDisk: the files of a store, for commands that work without a server.
+//
+// As in the server, a read that ends early is an error, and a failed read is tried again (ADR 25).
+#pragma once
+
+#include <string>
+
+#include "io/disk/disk_files.h"
+#include "storage/file_sizes.h"
+
+namespace rubus::io {
+
+class OfflineDisk {
+ public:
+  explicit OfflineDisk(const std::string& folder) : files_(folder) {}
+
+  // See DiskFiles::perform().
+  DiskDone perform(const DiskOp& op, const Slice& buffer);
+
+ private:
+  DiskDone attempt(const DiskOp& op, const Slice& buffer);
+
+  DiskFiles files_;
+  FileSizes sizes_;
+  bool is_failing_ = false;  // since the last retries, so a large bad range waits only once
+};
+
+}  // namespace rubus::io

@@ -1,0 +1,128 @@
+"""A read or a listing that ends early, as on a network volume, is not taken for the whole."""
+
+import functools
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from backup_case import PEER, main, rubus, sp
+from generations_test import GenerationsCase
+
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "operator"))
+from claims import Key, account_jwt, operator_jwt
+
+EARLY_ENDS = """
+#define _GNU_SOURCE
+#include <dirent.h>
+#include <dlfcn.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+static int ends(int file) {
+  static int calls;
+  char link[40], path[4096] = "";
+  sprintf(link, "/proc/self/fd/%d", file);
+  if (readlink(link, path, sizeof path - 1) < 0 || fnmatch(getenv("ENDS_PATH"), path, 0)) return 0;
+  return calls++ < atoi(getenv("ENDS_CALLS"));
+}
+ssize_t read(int file, void* bytes, size_t size) {
+  return ends(file) ? 0 : syscall(SYS_read, file, bytes, size);
+}
+ssize_t pread(int file, void* bytes, size_t size, off_t at) {
+  return ends(file) ? 0 : syscall(SYS_pread64, file, bytes, size, at);
+}
+struct dirent* readdir(DIR* folder) {
+  struct dirent* (*next)(DIR*) = dlsym(RTLD_NEXT, "readdir");
+  return ends(dirfd(folder)) ? NULL : next(folder);
+}
+"""
+
+
+@functools.cache
+def library():
+    file = tempfile.NamedTemporaryFile(suffix=".so")  # noqa: SIM115  (the cache owns it)
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", file.name], input=EARLY_ENDS,
+                   text=True, check=True)
+    return file
+
+
+def ending_early(pattern, calls=1):
+    """The environment of a program whose first reads of matching paths find nothing."""
+    return os.environ | {
+        "LD_PRELOAD": library().name, "ENDS_PATH": pattern, "ENDS_CALLS": str(calls),
+        "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+
+
+class FlakyFiles(GenerationsCase):
+    def run_flaky(self, pattern, *arguments, calls=1, code=0):
+        actual, output, errors = sp.run_to_exit(rubus(), arguments, env=ending_early(pattern, calls))
+        self.assertEqual(actual, code, output + errors)
+        return output + errors
+
+    def filled(self, binary):
+        node, = self.servers(binary)
+        client = node.connect()
+        self.add_stream(client, "S")
+        self.add_consumer(client, "S", "C")
+        for _ in range(5):
+            self.put(client, "S.a")
+        return node
+
+    def test_an_include_with_the_users_does_not_count_as_empty(self):
+        self.workspace.file("users.conf", "authorization { user: u, password: p }")
+        config = self.workspace.file("main.conf", "include users.conf")
+        self.assertIn("ended before its size",
+                      self.run_flaky("*/users.conf", "-t", "-c", config, code=1))
+
+    def test_a_deleted_account_is_not_forgotten(self):
+        operator, system, account = Key("O"), Key("A"), Key("A")
+        Path(self.workspace.path, "jwt").mkdir()
+        self.workspace.file(f"jwt/{account.public}.jwt.deleted", account_jwt(operator, account))
+        config = self.workspace.file("main.conf", f"""listen: "127.0.0.1:-1"
+            operator: {operator_jwt(operator, system_account=system.public)}
+            resolver {{ type: full, dir: "{self.workspace.path}/jwt" }}""")
+        self.assertIn("cannot use the resolver directory",
+                      self.run_flaky("*.deleted", "-c", config, code=1))
+
+    def test_a_declaration_is_not_applied_in_part(self):
+        file = self.workspace.file("streams.yaml", "streams: [{name: S}]")
+        self.assertIn("ended before its size",
+                      self.run_flaky("*.yaml", "apply", file, "--check", code=2))
+
+    def test_repair_leaves_an_intact_store_alone(self):
+        node = self.filled(rubus())
+        node.server.stop()
+        self.assertIn("intact", self.run_flaky("*/segment.1", "repair", node.store, calls=5))
+
+    def test_recover_stops_at_an_unreadable_journal(self):
+        node = self.filled(rubus())
+        node.server.stop()
+        self.assertIn("cannot be read", self.run_flaky(
+            "*/segment.1", "recover", node.store, "--force", calls=10**6, code=1))
+
+    def test_a_backup_keeps_the_generations_that_a_listing_missed(self):
+        node = self.filled(rubus())
+        self.run_tool("backup", node)
+        first = self.manifests()[1]
+        self.put(node.connect(), "S.b")
+        self.run_tool("backup", node, env=ending_early("*/generations"))
+        self.assertEqual(self.manifests()[1], first)
+        self.run_tool("restore", node, "--verify", "--generation", "1")
+
+    def test_an_import_misses_no_stream_message_or_consumer(self):
+        old = self.filled(PEER)
+        old.server.stop()
+        for pattern in ("*/streams", "*/msgs", "*/obs"):
+            new, = self.servers(rubus())
+            self.assertRegex(
+                self.run_flaky(pattern, "import", old.store, "-s", f"127.0.0.1:{new.client_port}",
+                               calls=1 if pattern == "*/streams" else 2),
+                "S: imported: messages=5 last_seq=5 consumers=1")
+
+
+if __name__ == "__main__":
+    main()
