@@ -207,7 +207,7 @@ class RestoreRun {
   void examine_existing(const SavedStream& stream) {
     try {
       // With --missing, an empty archive gives no reason to replace anything.
-      if (!(choice_.only_missing && is_archive_empty(stream)) && was_never_used(stream)) {
+      if (was_never_used(stream) && !(choice_.only_missing && is_archive_empty(stream))) {
         unused_.insert(stream.name);
       }
       unanswered_.erase(stream.name);

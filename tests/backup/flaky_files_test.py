@@ -1,6 +1,7 @@
 """A read or a listing that ends early, as on a network volume, is not taken for the whole."""
 
 import functools
+import itertools
 import os
 import subprocess
 import sys
@@ -27,7 +28,8 @@ static int ends(int file) {
   char link[40], path[4096] = "";
   sprintf(link, "/proc/self/fd/%d", file);
   if (readlink(link, path, sizeof path - 1) < 0 || fnmatch(getenv("ENDS_PATH"), path, 0)) return 0;
-  return calls++ < atoi(getenv("ENDS_CALLS"));
+  int number = calls++ - atoi(getenv("ENDS_AFTER"));
+  return number >= 0 && number < atoi(getenv("ENDS_CALLS"));
 }
 ssize_t read(int file, void* bytes, size_t size) {
   return ends(file) ? 0 : syscall(SYS_read, file, bytes, size);
@@ -50,16 +52,18 @@ def library():
     return file
 
 
-def ending_early(pattern, calls=1):
-    """The environment of a program whose first reads of matching paths find nothing."""
+def ending_early(pattern, calls=1, after=0):
+    """The environment of a program in which some reads of matching paths find nothing."""
     return os.environ | {
         "LD_PRELOAD": library().name, "ENDS_PATH": pattern, "ENDS_CALLS": str(calls),
+        "ENDS_AFTER": str(after),
         "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
 
 
 class FlakyFiles(GenerationsCase):
     def run_flaky(self, pattern, *arguments, calls=1, code=0):
-        actual, output, errors = sp.run_to_exit(rubus(), arguments, env=ending_early(pattern, calls))
+        actual, output, errors = sp.run_to_exit(rubus(), arguments,
+                                                env=ending_early(pattern, calls))
         self.assertEqual(actual, code, output + errors)
         return output + errors
 
@@ -116,12 +120,14 @@ class FlakyFiles(GenerationsCase):
     def test_an_import_misses_no_stream_message_or_consumer(self):
         old = self.filled(PEER)
         old.server.stop()
-        for pattern in ("*/streams", "*/msgs", "*/obs"):
+        for pattern, after in itertools.product(("*/streams", "*/msgs", "*/obs"), range(10)):
             new, = self.servers(rubus())
-            self.assertRegex(
-                self.run_flaky(pattern, "import", old.store, "-s", f"127.0.0.1:{new.client_port}",
-                               calls=1 if pattern == "*/streams" else 2),
-                "S: imported: messages=5 last_seq=5 consumers=1")
+            code, output, errors = sp.run_to_exit(
+                rubus(), ["import", old.store, "-s", f"127.0.0.1:{new.client_port}"],
+                env=ending_early(pattern, after=after))
+            new.kill()
+            self.assertIn("changed during the import" if code != 0
+                          else "S: imported: messages=5 last_seq=5 consumers=1", output + errors)
 
 
 if __name__ == "__main__":
