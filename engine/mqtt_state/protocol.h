@@ -128,7 +128,7 @@ struct Visit {
   std::string client_id;
   std::uint64_t seen_index = 0;  // as in Connect
   GatewayTime left_at = 0;
-  bool keeps_will = false;  // it left without a DISCONNECT, and had a delayed will
+  bool keeps_will = false;  // it left without a DISCONNECT, and had a will
   static auto fields(auto& v) {
     return std::tie(v.client_id, v.seen_index, v.left_at, v.keeps_will);
   }

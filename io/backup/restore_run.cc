@@ -155,7 +155,8 @@ class RestoreRun {
 
   bool is_archive_empty(const SavedStream& saved) const {
     try {
-      return saved.last_sequence == 0 &&
+      // The manifests of 0.2.0 have no last sequence.
+      return saved.last_sequence == 0 && saved.messages == 0 &&
              !(is_mqtt_state(saved) &&
                verify_saved_stream(directory_.path_of(saved), saved, true).has_mqtt_sessions);
     } catch (const BackupError&) {
@@ -451,7 +452,8 @@ class RestoreRun {
                               "; create the mirror again");
       }
       if (found.has_value() && can_expire) {
-        has_expired = found->first_sequence > archived_[stream.name].last_sequence;
+        has_expired = found->first_sequence >
+                      std::max(archived_[stream.name].last_sequence, stream.last_sequence);
         if (has_expired || found->messages < stream.messages) {
           remark("restore", visible_text(stream.name) +
                                 ": archived messages have expired, and only " +

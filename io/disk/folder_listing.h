@@ -1,7 +1,7 @@
 // Directory listings for decisions that depend on a file's absence.
 //
 // A network file system can end a listing early or miss a directory for a moment, and the C library
-// reports neither as an error. So a listing counts only when the next one agrees with it.
+// reports neither as an error. So a file counts as absent only if two listings lack it.
 #pragma once
 
 #include <filesystem>

@@ -15,16 +15,13 @@ DiskDone OfflineDisk::perform(const DiskOp& op, const Slice& buffer) {
   constexpr int retries_max = 20;
   constexpr std::chrono::milliseconds retry_delay(50);
   DiskDone done = attempt(op, buffer);
-  if (op.action != DiskAction::read) {
-    return done;
-  }
-  for (int retry = 0; done.status == DiskStatus::failed && !is_failing_ && retry < retries_max;
-       ++retry) {
+  for (int retry = 0; op.action == DiskAction::read && done.status == DiskStatus::failed &&
+                      retry < retries_max && retries_left_ > 0;
+       ++retry, --retries_left_) {
     std::this_thread::sleep_for(retry_delay);
     files_.close_files();
     done = attempt(op, buffer);
   }
-  is_failing_ = done.status == DiskStatus::failed;
   return done;
 }
 

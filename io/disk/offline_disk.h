@@ -22,7 +22,7 @@ class OfflineDisk {
 
   DiskFiles files_;
   FileSizes sizes_;
-  bool is_failing_ = false;  // since the last retries, so a large bad range waits only once
+  int retries_left_ = 60;  // for all reads together, because a bad sector fails every time
 };
 
 }  // namespace rubus::io

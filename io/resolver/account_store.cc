@@ -21,12 +21,16 @@ AccountStore::AccountStore(const ServerConfig& config, std::uint64_t memory_max,
 }
 
 std::optional<std::string> AccountStore::load(const Preloads& preloads) {
-  if (auto error = files_ ? load_directory(*files_) : std::nullopt) {
+  ReadErrors unread;
+  if (auto error = files_ ? load_directory(*files_, unread) : std::nullopt) {
     return error;
   }
   Preloads before = std::exchange(config_.preloads, preloads);
   for (const auto& [key, jwt] : preloads) {
-    if (const auto error = before[key] == jwt ? std::nullopt : put(jwt, Source::preload, key)) {
+    if (unread.contains(key)) {
+      config_.preloads.erase(key);  // it could undo a revocation or a deletion in that file
+    } else if (const auto error =
+                   before[key] == jwt ? std::nullopt : put(jwt, Source::preload, key)) {
       warn_("Preloaded account JWT ignored: account=" + key + ": " + *error);
     }
   }
@@ -35,10 +39,14 @@ std::optional<std::string> AccountStore::load(const Preloads& preloads) {
       erase(key);
     }
   }
+  if (!unread.empty()) {
+    return "cannot use the resolver directory: " + unread.begin()->second;
+  }
   return std::nullopt;
 }
 
-std::optional<std::string> AccountStore::load_directory(const AccountFiles& directory) {
+std::optional<std::string> AccountStore::load_directory(const AccountFiles& directory,
+                                                        ReadErrors& unread) {
   std::vector<AccountFiles::File> listed;
   if (auto error = directory.list(listed)) {
     return error;
@@ -47,21 +55,16 @@ std::optional<std::string> AccountStore::load_directory(const AccountFiles& dire
       operators_.resolver == ResolverKind::cache ? operators_.refresh_interval : Duration();
   std::ranges::stable_sort(listed, {}, &AccountFiles::File::is_deleted);
   for (const AccountFiles::File& file : listed) {
-    // Without this file, an older JWT from elsewhere could undo a revocation or a deletion.
     std::string text;
-    std::optional<std::string> error = directory.read(file, text);
-    if (error) {
-      return "cannot use the resolver directory: " + *error;
-    }
-    if (file.is_deleted) {
-      std::string ignored;
-      if (const std::optional<Jwt> jwt = decode_jwt(text, ignored)) {
-        versions_.try_emplace(file.key, Version{jwt->claims.issued_at, 0, true});
-      }
-    } else if (time_to_live > Duration() && file.age > time_to_live) {
+    std::optional<std::string> error;
+    if (!file.is_deleted && time_to_live > Duration() && file.age > time_to_live) {
       error = directory.remove(file.key, false);
-    } else {
+    } else if (const auto read_error = directory.read(file, text)) {
+      unread.emplace(file.key, *read_error);
+    } else if (!file.is_deleted) {
       error = put(text, Source::file, file.key);
+    } else if (std::string ignored; const std::optional<Jwt> jwt = decode_jwt(text, ignored)) {
+      versions_.try_emplace(file.key, Version{jwt->claims.issued_at, 0, true});
     }
     if (error) {
       warn_("Account JWT ignored: file=" + directory.path_of(file.key, false) + ": " + *error);

@@ -40,7 +40,9 @@ class AccountStore {
     bool is_deleted;
   };
 
-  std::optional<std::string> load_directory(const AccountFiles& directory);
+  using ReadErrors = std::map<std::string, std::string>;  // by account
+
+  std::optional<std::string> load_directory(const AccountFiles& directory, ReadErrors& unread);
   // `expected_key` may be empty.
   std::optional<std::string> put(const std::string& jwt, Source source,
                                  const std::string& expected_key);

@@ -3,6 +3,8 @@
 import functools
 import itertools
 import os
+import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -12,7 +14,7 @@ from backup_case import PEER, main, rubus, sp
 from generations_test import GenerationsCase
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "operator"))
-from claims import Key, account_jwt, operator_jwt
+from claims import Key, account_jwt, now, operator_jwt, user_jwt
 
 EARLY_ENDS = """
 #define _GNU_SOURCE
@@ -91,6 +93,30 @@ class FlakyFiles(GenerationsCase):
             resolver {{ type: full, dir: "{self.workspace.path}/jwt" }}""")
         self.assertIn("cannot use the resolver directory",
                       self.run_flaky("*.deleted", "-c", config, code=1))
+
+    def test_a_reload_applies_revocations_beside_an_unreadable_file(self):
+        operator, system, account, user = Key("O"), Key("A"), Key("A"), Key("U")
+        Path(self.workspace.path, "jwt").mkdir()
+        name = f"jwt/{account.public}.jwt"
+        self.workspace.file(name, account_jwt(operator, account, top={"iat": now() - 50}))
+        node = self.node().configure(cluster=None, top=f"""
+            operator: {operator_jwt(operator, system_account=system.public)}
+            resolver {{ type: full, dir: "{self.workspace.path}/jwt" }}""").start()
+        token = user_jwt(account, user, top={"iat": now() - 100}, bearer_token=True)
+
+        def is_admitted():
+            with socket.create_connection(("127.0.0.1", node.client_port), sp.DEADLINE_S) as link:
+                link.sendall(f'CONNECT {{"verbose":false,"jwt":"{token}"}}\r\nPING\r\n'.encode())
+                with link.makefile() as lines:
+                    return lines.readline() and lines.readline() == "PONG\n"
+
+        self.assertTrue(is_admitted())
+        unreadable = Path(self.workspace.path, f"jwt/{Key('A').public}.jwt")
+        unreadable.mkdir()
+        os.utime(unreadable, (0, 0))  # the oldest file is read first
+        self.workspace.file(name, account_jwt(operator, account, revocations={user.public: now()}))
+        node.server.signal(signal.SIGHUP)
+        sp.wait_until(lambda: not is_admitted(), "the revocation")
 
     def test_a_declaration_is_not_applied_in_part(self):
         file = self.workspace.file("streams.yaml", "streams: [{name: S}]")

@@ -257,6 +257,31 @@ void visit_two_servers(TaskWorld& world) {
   valve.disconnect();
 }
 
+// The device's server dies, and the quorum with it. The device dies too, on the last server.
+void die_during_a_visit(TaskWorld& world) {
+  MqttSettings settings = valve_settings;
+  settings.will = {"home/status", 9, 1, false};
+  MqttDevice valve(world, settings);
+  MqttDevice panel(world, {.id = "panel", .filter = "home/status", .filter_qos = 1});
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  valve.server = &world.nodes()[1];
+  sensor.server = &world.nodes()[0];
+  valve.subscribe();
+  panel.subscribe();
+  panel.leave();
+  sensor.report("home/other", 1, 1);
+  world.wait(seconds(1));
+  world.inject({FaultKind::crash, {1, 2}, {}, 12'000'000, 0});
+  valve.disconnect();
+  valve.server = sensor.server;
+  valve.connect();
+  valve.disconnect();
+  sensor.disconnect();
+  world.wait(seconds(40));
+  panel.listen_for(1);
+  panel.disconnect();
+}
+
 // After a power cut one server starts early. The device returns to it before its session expires.
 void return_to_the_first_server(TaskWorld& world) {
   MqttSettings settings = valve_settings;
@@ -337,6 +362,7 @@ std::vector<Task> mqtt_sleeper_tasks() {
       {.name = "features/mqtt_timely_return", .play = return_just_in_time<false>, .nodes = {3, 1}},
       {.name = "features/mqtt_timely_visit", .play = return_just_in_time<true>, .nodes = {3, 1}},
       {.name = "features/mqtt_timely_twice", .play = visit_two_servers, .nodes = {3}},
+      {.name = "features/mqtt_dead_visitor", .play = die_during_a_visit, .nodes = {3}},
       {.name = "features/mqtt_timely_boot", .play = return_to_the_first_server, .nodes = {3}},
       {.name = "features/mqtt_stale_settings", .play = leave_a_stale_connection, .nodes = {3}},
       {.name = "features/mqtt_abandoned_connect", .play = give_up_connecting, .nodes = {3, 1}},

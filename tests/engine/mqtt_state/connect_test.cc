@@ -121,7 +121,7 @@ TEST_F(Visits, leave_no_session_that_the_client_took_for_an_old_one) {
   stage->shard.stall_disk(true);
   const int device = connect_device(an_hour);
   EXPECT_EQ(wait(device, seconds(5)).at(2), '\1');  // Session Present
-  send(device, packet(0xE0, ""));
+  send(device, packet(0xE0, '\0' + block(an_hour)));
   stage->shard.stall_disk(false);
   stage->shard.advance(seconds(2));
   connect_device(an_hour);

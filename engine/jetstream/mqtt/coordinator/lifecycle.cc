@@ -172,7 +172,8 @@ bool Lifecycle::evict(const Session& session, GatewayId successor, Duration wait
 void Lifecycle::on_disconnect(Session& session, const Disconnect& request,
                               const std::optional<PublishTime>& will_time) {
   const std::optional<UnconfirmedConnects::Earlier> earlier = unconfirmed_.take(session);
-  if (!earlier.has_value() || request.keeps_will || request.expiry.has_value()) {
+  if (!earlier.has_value() || request.keeps_will ||
+      (request.expiry.has_value() && earlier->expiry > 0)) {
     disconnect(session, request, will_time);
     return;
   }
@@ -208,14 +209,14 @@ void Lifecycle::on_visit(const Visit& visit, const PublishTime& left_at) {
     return;
   }
   const bool is_latest = visit.seen_index >= session->connect_index;
-  if (!session->is_connected()) {
-    session = prolong(*session, gate_.open_until());
-  } else if (is_latest && find_channel(channels_, session->gateway) == nullptr) {
-    disconnect(*session, {visit.keeps_will, std::nullopt});  // the client has left a lost server
-    session = log_.table.find(visit.client_id);
-  } else {
+  if (session->is_connected()) {
+    // Its server is lost, and the client has left another one in good order.
+    if (is_latest && !visit.keeps_will && find_channel(channels_, session->gateway) == nullptr) {
+      disconnect(*session, {false, std::nullopt});
+    }
     return;
   }
+  session = prolong(*session, gate_.open_at_connect(left_at.gateway));
   if (session == nullptr || session->will.empty() || !is_latest) {
     return;
   }

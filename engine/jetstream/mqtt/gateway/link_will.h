@@ -30,9 +30,9 @@ class LinkWill {
   LinkWill& operator=(const LinkWill&) = delete;
 
   const std::string& encoded() const { return encoded_; }  // empty: there is none
-  // After that end, and its delay.
+  // After that end, and its delay if it has one.
   bool is_owed(mqtt::SessionEnd end) const {
-    return has_delay_ && end != mqtt::SessionEnd::discard_will;
+    return !encoded_.empty() && end != mqtt::SessionEnd::discard_will;
   }
   bool is_for(std::string_view subject) const { return will_.retain && will_.subject == subject; }
   void on_publish(const StateMessage& message) {
