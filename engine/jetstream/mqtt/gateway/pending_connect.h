@@ -66,6 +66,9 @@ class PendingConnect {
   // For a connection that the gateway admits on its own.
   const SessionGuess& guess() {
     const SessionGuess& made = guess_.emplace(context_.find_replica(), request_);
+    // The replica can have the result of this very CONNECT.
+    const bool is_earlier = !is_submitted_ || made.connect_index <= request_.seen_index;
+    may_create_ = made.is_present && (made.connect_index == 0 || !is_earlier);
     request_.seen_index = std::max(context_.uplink.commit_index(), made.connect_index);
     return made;
   }
@@ -75,9 +78,7 @@ class PendingConnect {
 
   // Whether a submitted CONNECT is to stand if its client leaves now. A session that it creates
   // must not, if the client was told of an existing one and so has not subscribed.
-  bool is_to_stand() const {
-    return is_submitted_ && !(guess_ && guess_->is_present && guess_->connect_index == 0);
-  }
+  bool is_to_stand() const { return is_submitted_ && !may_create_; }
 
   // That connection ends before the coordinator has heard of it.
   void note_visit(bool keeps_will) {
@@ -104,6 +105,7 @@ class PendingConnect {
   Instant deadline_ = context_.step.now + timeout;
   std::optional<Instant> first_retry_at_;
   bool is_submitted_ = false;
+  bool may_create_ = false;  // the session that the client was told of
   std::optional<SessionGuess> guess_;
 };
 
