@@ -124,7 +124,24 @@ void DurableShard::step(const InputBatch& batch, Output& output) {
   output.wake_at =
       std::min(output.wake_at,
                events_.empty() && held_.empty() ? store_->wake_at() : batch.now + nanoseconds(1));
-  engine_->observe(batch, output);
+  observe(batch, output);
+}
+
+// The engine judges the disk's health, so it must see a short read as the error that it is.
+void DurableShard::observe(const InputBatch& batch, Output& output) {
+  const std::vector<DiskDone> errors = store_->take_short_reads();
+  if (errors.empty()) {
+    engine_->observe(batch, output);
+    return;
+  }
+  std::vector<Input> inputs(batch.inputs.begin(), batch.inputs.end());
+  for (Input& input : inputs) {
+    if (DiskDone* const done = std::get_if<DiskDone>(&input)) {
+      const auto error = std::ranges::find(errors, done->ticket, &DiskDone::ticket);
+      *done = error == errors.end() ? *done : *error;
+    }
+  }
+  engine_->observe({batch.now, batch.wall, inputs}, output);
 }
 
 void DurableShard::take_events() {

@@ -57,6 +57,7 @@ class DurableShard {
   const ReachedMarks& reached() const;
 
  private:
+  void observe(const InputBatch& batch, Output& output);
   void take_events();
 
   BlockPool blocks_;  // first: outlives every queue that holds a block

@@ -40,6 +40,12 @@ bool is_for_memory_log(const Store& store, const Variant& any) {
       any);
 }
 
+bool has_journal(const DiskListing& listing) {
+  return std::ranges::any_of(listing.files, [](const DiskListing::File& each) {
+    return each.file.kind == DiskFileKind::segment || each.file.kind == DiskFileKind::superblock;
+  });
+}
+
 DiskOp directory_operation(DiskTicket ticket, DiskAction action) {
   DiskOp op;
   op.ticket = ticket;
@@ -129,6 +135,7 @@ void StoreSupervisor::on(const DiskDone& done, Events& events) {
 
 // Recovery starts again with a new listing, because the size can be what is out of date.
 void StoreSupervisor::on_short_read(const DiskDone& error, Events& events) {
+  short_reads_.push_back(error);
   if (store_->is_ready()) {
     on_store_answer(error, events);
     return;
@@ -148,7 +155,7 @@ void StoreSupervisor::on_store_answer(const DiskDone& done, Events& events) {
   has_read_error_ = is_error && !has_write_error_;
   has_lacked_space_ = done.status == DiskStatus::sync_lacks_space;
   if (!is_error && expects_files_ && done.ticket == listing_ &&
-      done.report->listing.files.empty()) {
+      !has_journal(done.report->listing)) {
     // Recovery would take this listing for a new directory.
     close({"all files of the store are missing. Restore the store directory"}, events);
     return;

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "engine/base/random.h"
@@ -38,6 +39,9 @@ class StoreSupervisor {
   void finish_step();
   Instant wake_at() const;
 
+  // The errors that have taken the place of the disk's answers since the last call.
+  std::vector<DiskDone> take_short_reads() { return std::exchange(short_reads_, {}); }
+
   const Store& store() const { return *store_; }
 
  private:
@@ -64,6 +68,7 @@ class StoreSupervisor {
   std::unique_ptr<Store> draining_;  // the failed Store owns the buffers of its pending writes
   ReadRetry reads_;
   FileSizes sizes_;
+  std::vector<DiskDone> short_reads_;
   State state_ = State::created;
   Output* output_ = nullptr;  // during a step
   Instant now_;

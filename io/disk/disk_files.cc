@@ -213,6 +213,24 @@ int measure(int folder, DiskListing& listing) {
   return free_bytes.has_value() ? 0 : EOPNOTSUPP;
 }
 
+// A network file system can list a directory as empty and still open its files. The store would
+// then begin anew over them.
+int check_complete(int folder, const DiskListing& listing) {
+  for (const std::uint32_t number : {0U, 1U}) {
+    const DiskFile file{DiskFileKind::superblock, number};
+    struct stat facts {};
+    if (std::ranges::contains(listing.files, file, &DiskListing::File::file)) {
+      continue;
+    }
+    if (::fstatat(folder, name_of(file).c_str(), &facts, AT_SYMLINK_NOFOLLOW) == 0
+            ? S_ISREG(facts.st_mode)
+            : errno != ENOENT) {
+      return EIO;
+    }
+  }
+  return 0;
+}
+
 DiskStatus status_of(const DiskOp& op, int error, bool is_sync) {
   if (error == 0) {
     return DiskStatus::done;
@@ -381,21 +399,23 @@ int DiskFiles::list(DiskListing& listing) const {
   std::sort(listing.strange.begin(), listing.strange.end());
   listing.free_bytes = unknown_free_bytes;
   measure(folder_, listing);
-  return error;
+  return error != 0 ? error : check_complete(folder_, listing);
 }
 
 int DiskFiles::create(const DiskOp& op) const {
   std::shared_lock lock(listing_mutex());
   const std::string name = name_of(op.file);
-  // A listing has missed this segment of an append-only journal, and the next one may show it.
-  if (struct stat facts{}; op.file.kind == DiskFileKind::segment && op.size == 0 &&
-                           ::fstatat(folder_, name.c_str(), &facts, 0) == 0 && facts.st_size > 0) {
-    return EEXIST;
-  }
+  const bool is_append_only = op.file.kind == DiskFileKind::segment && op.size == 0;
   const int descriptor =
-      ::openat(folder_, name.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, file_mode);
+      ::openat(folder_, name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | (is_append_only ? 0 : O_TRUNC),
+               file_mode);
   if (descriptor < 0) {
     return errno;
+  }
+  // A listing has missed this segment, and the next one may show it.
+  if (is_append_only && ::lseek(descriptor, 0, SEEK_END) != 0) {
+    ::close(descriptor);
+    return EEXIST;
   }
   // A server that starts with an empty folder waits for this one.
   const bool is_first_segment = op.file == DiskFile{DiskFileKind::segment, 1};

@@ -91,7 +91,10 @@ int repair_failed(const std::string& why, int code = 1) {
 
 // What a server would report when it starts; empty: nothing.
 std::string recovery_complaint(const fs::path& folder) {
-  StoredLogs logs(folder.string());
+  StoreSettings settings;
+  settings.append_only =
+      true;  // the stricter mode, which also notices a gap after the last segment
+  StoredLogs logs(folder.string(), settings);
   std::string complaint;
   logs.open([&complaint](const StoreEvent& event) {
     if (const auto* const failed = std::get_if<StoreFailed>(&event)) {

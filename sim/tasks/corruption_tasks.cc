@@ -182,7 +182,7 @@ void replace_a_leader_that_cannot_read(TaskWorld& world) {
   add_consumer(world, "C", R"("ack_policy":"explicit")");
   store_fragile_messages(world, 20, 40'000);
   SimDisk& disk = world.nodes()[world.leader_of("A")].disk(0);
-  disk.fail_reads(DiskStatus::failed);
+  one_in(world, 2) ? disk.fail_reads(DiskStatus::failed) : disk.shorten_reads();
   consume(world, "C", 23, true);  // within 10 s, long before the store gives up the read
   disk.fail_reads(DiskStatus::done);
   world.end_faults();

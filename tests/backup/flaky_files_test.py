@@ -123,6 +123,13 @@ class FlakyFiles(GenerationsCase):
         self.assertIn("ended before its size",
                       self.run_flaky("*.yaml", "apply", file, "--check", code=2))
 
+    def test_a_store_that_is_listed_as_empty_is_not_begun_anew(self):
+        node = self.filled(rubus())
+        node.server.stop()
+        self.assertIn("cannot list", self.run_flaky(
+            "*/shard.0", "-js", "-sd", node.store, "-a", "127.0.0.1", "-p", "-1", calls=99,
+            code=15))
+
     def test_repair_leaves_an_intact_store_alone(self):
         node = self.filled(rubus())
         node.server.stop()

@@ -157,6 +157,32 @@ TEST_F(Outage, health_fails_while_a_consumer_waits_for_an_unreadable_message) {
   EXPECT_EQ(health(""), 200);
 }
 
+TEST_F(Outage, short_reads_fail_the_health_check_and_lose_nothing) {
+  empty_the_cache();
+  wait(120);  // until the scrubber has finished
+  stage.send("PONG\r\n");
+  disk().shorten_reads();
+  pull("F");
+  wait(5);
+  EXPECT_TRUE(has(stage.document("/healthz", ""), "store cannot be read"));
+  disk().fail_reads(DiskStatus::done);
+  wait(2);
+  EXPECT_TRUE(has(stage.send(""), "first"));
+}
+
+TEST_F(Outage, a_listing_of_only_reserve_files_starts_no_new_store) {
+  begin_outage();
+  for (const DiskFile file : disk().files()) {
+    if (file.kind != DiskFileKind::reserve) {
+      disk().lose_file(file);
+    }
+  }
+  ASSERT_FALSE(disk().files().empty());
+  disk().set_outage(false);
+  wait(10);
+  EXPECT_TRUE(has(stage.document("/healthz", ""), "files of the store are missing"));
+}
+
 TEST_F(Outage, a_consumer_skips_nothing_after_another_reader_has_found_the_disk_working) {
   stage.ask("F.x", "second");
   empty_the_cache();
