@@ -1,5 +1,6 @@
 #include "io/disk/offline_disk.h"
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 
@@ -12,16 +13,17 @@ DiskDone OfflineDisk::attempt(const DiskOp& op, const Slice& buffer) {
 }
 
 DiskDone OfflineDisk::perform(const DiskOp& op, const Slice& buffer) {
-  constexpr int retries_max = 20;
   constexpr std::chrono::milliseconds retry_delay(50);
+  constexpr int slow_failures_max = 3;  // a bad sector fails every time, and there can be many
+  const bool may_repeat = op.action == DiskAction::read || op.action == DiskAction::list;
+  const int retries = !may_repeat ? 0 : failures_ < slow_failures_max ? 20 : 1;
   DiskDone done = attempt(op, buffer);
-  for (int retry = 0; op.action == DiskAction::read && done.status == DiskStatus::failed &&
-                      retry < retries_max && retries_left_ > 0;
-       ++retry, --retries_left_) {
-    std::this_thread::sleep_for(retry_delay);
+  for (int retry = 0; retry < retries && done.status == DiskStatus::failed; ++retry) {
+    std::this_thread::sleep_for(retry_delay * std::min(retry, 1));
     files_.close_files();
     done = attempt(op, buffer);
   }
+  failures_ += done.status == DiskStatus::failed ? 1 : 0;
   return done;
 }
 

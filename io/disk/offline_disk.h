@@ -22,7 +22,7 @@ class OfflineDisk {
 
   DiskFiles files_;
   FileSizes sizes_;
-  int retries_left_ = 60;  // for all reads together, because a bad sector fails every time
+  int failures_ = 0;  // that outlasted their retries
 };
 
 }  // namespace rubus::io

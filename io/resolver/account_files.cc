@@ -65,7 +65,9 @@ std::optional<std::string> AccountFiles::list(std::vector<File>& files) const {
       const std::string key = name.substr(0, name.find('.'));
       const bool is_deleted = name == key + ".jwt.deleted";
       if (decode_nkey(NkeyKind::account, key) && (is_deleted || name == key + ".jwt")) {
-        const std::chrono::nanoseconds age = now - std::filesystem::last_write_time(path);
+        std::error_code error;  // read() reports it, for this file alone
+        const auto written = std::filesystem::last_write_time(path, error);
+        const std::chrono::nanoseconds age = now - (error ? now : written);
         files.push_back({key, is_deleted, nanoseconds(age.count())});
       }
     }

@@ -99,6 +99,7 @@ class FlakyFiles(GenerationsCase):
         Path(self.workspace.path, "jwt").mkdir()
         name = f"jwt/{account.public}.jwt"
         self.workspace.file(name, account_jwt(operator, account, top={"iat": now() - 50}))
+        self.binary = rubus()
         node = self.node().configure(cluster=None, top=f"""
             operator: {operator_jwt(operator, system_account=system.public)}
             resolver {{ type: full, dir: "{self.workspace.path}/jwt" }}""").start()
@@ -114,6 +115,7 @@ class FlakyFiles(GenerationsCase):
         unreadable = Path(self.workspace.path, f"jwt/{Key('A').public}.jwt")
         unreadable.mkdir()
         os.utime(unreadable, (0, 0))  # the oldest file is read first
+        unreadable.with_stem(Key("A").public).symlink_to("missing")
         self.workspace.file(name, account_jwt(operator, account, revocations={user.public: now()}))
         node.server.signal(signal.SIGHUP)
         sp.wait_until(lambda: not is_admitted(), "the revocation")

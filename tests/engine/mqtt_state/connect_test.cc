@@ -128,5 +128,17 @@ TEST_F(Visits, leave_no_session_that_the_client_took_for_an_old_one) {
   EXPECT_EQ(greeting.at(2), '\0');
 }
 
+TEST_F(Visits, keep_the_expiry_of_a_connect_that_was_under_way) {
+  send(connect_device(property('\x11', 6)), packet(0xE0, ""));
+  stage->shard.stall_disk(true);
+  const int device = connect_device(an_hour);
+  EXPECT_FALSE(wait(device, seconds(5)).empty());
+  send(device, packet(0xE0, ""));
+  stage->shard.stall_disk(false);
+  stage->shard.advance(seconds(20));
+  connect_device(an_hour);
+  EXPECT_EQ(greeting.at(2), '\1');
+}
+
 }  // namespace
 }  // namespace rubus::test

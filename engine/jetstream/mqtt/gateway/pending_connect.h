@@ -7,6 +7,7 @@
 
 #include "engine/jetstream/mqtt/gateway/gateway_context.h"
 #include "engine/jetstream/mqtt/gateway/session_guess.h"
+#include "engine/mqtt_state/session_table.h"
 
 namespace rubus::mqtt_state {
 
@@ -52,6 +53,8 @@ class PendingConnect {
     request_.waited_milliseconds =
         static_cast<std::uint32_t>((now - first_retry_at_.value_or(now)).nanoseconds / 1'000'000);
     is_submitted_ = true;
+    const SessionTable* const replica = context_.find_replica();
+    is_new_ = replica != nullptr && replica->find(request_.client_id) == nullptr;
     return is_adopted ? Action(Adopt{request_}) : Action(request_);
   }
   // The coordinator wants it again. Returns when.
@@ -66,9 +69,6 @@ class PendingConnect {
   // For a connection that the gateway admits on its own.
   const SessionGuess& guess() {
     const SessionGuess& made = guess_.emplace(context_.find_replica(), request_);
-    // The replica can have the result of this very CONNECT.
-    const bool is_earlier = !is_submitted_ || made.connect_index <= request_.seen_index;
-    may_create_ = made.is_present && (made.connect_index == 0 || !is_earlier);
     request_.seen_index = std::max(context_.uplink.commit_index(), made.connect_index);
     return made;
   }
@@ -78,7 +78,7 @@ class PendingConnect {
 
   // Whether a submitted CONNECT is to stand if its client leaves now. A session that it creates
   // must not, if the client was told of an existing one and so has not subscribed.
-  bool is_to_stand() const { return is_submitted_ && !may_create_; }
+  bool is_to_stand() const { return is_submitted_ && !(is_new_ && guess_ && guess_->is_present); }
 
   // That connection ends before the coordinator has heard of it.
   void note_visit(bool keeps_will) {
@@ -105,7 +105,7 @@ class PendingConnect {
   Instant deadline_ = context_.step.now + timeout;
   std::optional<Instant> first_retry_at_;
   bool is_submitted_ = false;
-  bool may_create_ = false;  // the session that the client was told of
+  bool is_new_ = false;  // the replica had no such session at the submission
   std::optional<SessionGuess> guess_;
 };
 
