@@ -76,6 +76,7 @@ class RestoreRun {
       origin_holds_.release_all();
       throw;
     }
+    spare_copies_.report();
     origin_holds_.release_all();
   }
 

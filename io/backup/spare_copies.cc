@@ -36,18 +36,13 @@ std::optional<std::string> SpareCopies::find_remaining_feeder(const std::string&
 }
 
 void SpareCopies::keep(const std::string& name, const std::filesystem::path& spare_folder) {
-  replaced_.insert(name);
+  expired_.insert(name);
   remark("restore", visible_text(name + ": the previous stream stays in " + spare_folder.string()));
-  delete_unneeded();
 }
 
 void SpareCopies::on_replaced(const std::string& name, const std::filesystem::path& spare_folder) {
   replaced_.insert(name);
   kept_[name] = spare_folder;
-  delete_unneeded();
-}
-
-void SpareCopies::delete_unneeded() {
   for (auto at = kept_.begin(); damaged_.empty() && at != kept_.end();) {
     if (find_remaining_feeder(at->first).has_value()) {
       ++at;
@@ -61,8 +56,10 @@ void SpareCopies::delete_unneeded() {
 void SpareCopies::report() const {
   for (const auto& [name, folder] : kept_) {
     std::string text = name + ": the previous stream stays in " + folder.string() + ", because ";
-    text += damaged_.empty() ? find_remaining_feeder(name).value_or("") + " was not replaced"
-                             : "the archive of " + damaged_ + " is damaged";
+    const std::string feeder = find_remaining_feeder(name).value_or("");
+    text += !damaged_.empty()           ? "the archive of " + damaged_ + " is damaged"
+            : expired_.contains(feeder) ? "the archive of " + feeder + " has expired"
+                                        : feeder + " was not replaced";
     remark("restore", visible_text(text + " and messages may have moved from there"));
   }
 }

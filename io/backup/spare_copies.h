@@ -20,7 +20,7 @@ class SpareCopies {
   void expect(const std::string& name, std::optional<StreamLinks> links);
   // Its stream may be gone, and its links with it, so all spare copies stay.
   void note_damaged_archive(const std::string& name) { damaged_ = name; }
-  // The archive has brought no message back, so this copy stays whatever follows.
+  // The archive has brought no message back, so this copy stays, and those of the streams it feeds.
   void keep(const std::string& name, const std::filesystem::path& spare_folder);
   // Deletes the spare copies that are no longer needed.
   void on_replaced(const std::string& name, const std::filesystem::path& spare_folder);
@@ -28,12 +28,12 @@ class SpareCopies {
   void report() const;
 
  private:
-  void delete_unneeded();
   // A direct or indirect feeder that has not been replaced.
   std::optional<std::string> find_remaining_feeder(const std::string& target) const;
 
   std::map<std::string, std::optional<StreamLinks>> links_;
   std::set<std::string> replaced_;
+  std::set<std::string> expired_;
   std::map<std::string, std::filesystem::path> kept_;
   std::string damaged_;
 };

@@ -92,8 +92,7 @@ int repair_failed(const std::string& why, int code = 1) {
 // What a server would report when it starts; empty: nothing.
 std::string recovery_complaint(const fs::path& folder) {
   StoreSettings settings;
-  settings.append_only =
-      true;  // the stricter mode, which also notices a gap after the last segment
+  settings.append_only = true;  // this mode also notices a gap after the last listed segment
   StoredLogs logs(folder.string(), settings);
   std::string complaint;
   logs.open([&complaint](const StoreEvent& event) {

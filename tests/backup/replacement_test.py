@@ -60,6 +60,18 @@ class Replacements(GenerationsCase):
         self.assertIn("only 0 of 1 remain", self.run_tool("restore", self.server, "--overwrite"))
         self.assertEqual(len(list(self.folder.glob("replaced-S-*"))), 1)
 
+    def test_an_expired_origin_leaves_the_spare_copy_of_its_source(self):
+        self.start()
+        self.add_stream(self.client, "O", max_age=2 * 10**9)
+        self.add_stream(self.client, "C", sources=[{"name": "O"}])
+        self.put(self.client, "O.a")
+        self.wait_for("C", messages=1)
+        self.run_tool("backup", self.server)
+        self.wait_for("O", messages=0)
+        self.assertIn("the archive of O has expired",
+                      self.run_tool("restore", self.server, "--overwrite"))
+        self.assertEqual(len(list(self.folder.glob("replaced-C-*"))), 1)
+
     def test_an_archive_of_expired_ttls_leaves_the_spare_copy(self):
         self.start()
         self.add_stream(self.client, "S", allow_msg_ttl=True)
