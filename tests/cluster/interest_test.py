@@ -97,7 +97,10 @@ class Interest(SharedCluster):
         for watcher in watchers:
             wait_interest(watcher, self.connect(self.leader(self.owner, "PUSH")))
         self.publish(self.owner, "push.job", "job")
-        info = self.ask(self.owner, "CONSUMER.INFO.PUSH.C", until=lambda info: "name" in info)
+        # A consumer of nats-server can count a message only after the publisher has its ack.
+        least = 0 if self.nodes[0].is_rubus else 1
+        info = self.ask(self.owner, "CONSUMER.INFO.PUSH.C",
+                        until=lambda info: info.get("num_pending", -1) >= least)
         self.assertEqual((info.get("push_bound"), info["num_pending"]), (None, 1))
         worker = self.connect(self.follower("PUSH")).sub("deliver.jobs")
         self.assertEqual(worker.message().payload, b"job")
