@@ -62,7 +62,8 @@ class Replacements(GenerationsCase):
 
     def test_an_expired_origin_leaves_the_spare_copy_of_its_source(self):
         self.start()
-        self.add_stream(self.client, "O", max_age=2 * 10**9)
+        self.add_stream(self.client, "O", max_age=3 * 10**9, retention="interest")
+        self.add_consumer(self.client, "O", "idle")
         self.add_stream(self.client, "C", sources=[{"name": "O"}])
         self.put(self.client, "O.a")
         self.wait_for("C", messages=1)
