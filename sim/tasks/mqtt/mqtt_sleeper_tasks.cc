@@ -274,6 +274,8 @@ void die_during_a_visit(TaskWorld& world) {
   world.inject({FaultKind::crash, {1, 2}, {}, 12'000'000, 0});
   valve.disconnect();
   valve.server = sensor.server;
+  sensor.send({"home/other", 2, 1, true});
+  world.wait(seconds(5));  // until the gateway answers a CONNECT without submitting it
   valve.connect();
   valve.disconnect();
   sensor.disconnect();
