@@ -1,6 +1,7 @@
 // OfflineDisk: the files of a store, for commands that work without a server.
 //
-// As in the server, a read that ends early is an error, and a failed read is tried again (ADR 25).
+// As in the server, a read that ends early is an error (ADR 25). A failed read or listing is tried
+// again for a second, or only once if three operations have failed for good.
 #pragma once
 
 #include <string>
