@@ -35,6 +35,8 @@ function(rubus_precompile_for_gcc targets)  # each target takes the set that fit
       target_link_libraries(precompiled_${set} PRIVATE rubus_flags)
       target_compile_definitions(precompiled_${set} PRIVATE ${definitions})
       target_precompile_headers(precompiled_${set} PRIVATE ${precompiled_${set}})
+      set_target_properties(precompiled_${set} PROPERTIES
+        CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/tests/unity/precompile.sh)
     endif()
     target_precompile_headers(${target} REUSE_FROM precompiled_${set})
     # Optimising instrumented code is slow, so only the engine, store and simulator get it.
