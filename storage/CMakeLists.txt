@@ -9,7 +9,7 @@ add_library(rubus_store STATIC
   live_scan.cc packer.cc replicated_memory_log.cc scribe.cc store.cc store_shared.cc sweeper.cc
   journal/dropped_chunk.cc journal/flipped_bit.cc journal/frame_scan.cc journal/journal.cc
   journal/read_patches.cc journal/scattered_messages.cc journal/tape.cc journal/trouble.cc
-  journal/turned_bit.cc
+  journal/turned_bit.cc journal/zero_reads.cc
   ledger/contents.cc ledger/entry_index.cc ledger/ledger.cc ledger/ledger_shared.cc
   ledger/message_index.cc ledger/part_index.cc ledger/record.cc ledger/segment_table.cc
   space/compaction_policy.cc space/reserve_files.cc space/space_manager.cc

@@ -107,6 +107,7 @@ void Cleaner::go_on() {
       return;
     }
     found->second.is_stuck = found->second.uses > 0;
+    has_skipped_ = has_skipped_ || found->second.is_stuck;
   }
   segment_ = 0;
 }

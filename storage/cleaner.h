@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 #include "engine/base/work_budget.h"
 #include "storage/journal/disk_requests.h"
@@ -43,6 +44,7 @@ class Cleaner {
   }
   // Chooses again among the segments that could not be read.
   void retry();
+  bool take_has_skipped() { return std::exchange(has_skipped_, false); }
   bool awaits_read(DiskTicket ticket) const {
     return is_reading_ && (ticket == scan_.ticket() || ticket == live_scan_.ticket());
   }
@@ -94,6 +96,7 @@ class Cleaner {
   bool is_reading_ = false;
   bool is_idle_ = true;
   bool wants_step_ = false;
+  bool has_skipped_ = false;
 };
 
 }  // namespace rubus

@@ -92,6 +92,11 @@ void Eraser::mark_finished() {
                  {});
 }
 
+void Eraser::skip(Erasure& erasure) {
+  erasure.entry = unreadable;
+  has_skipped_ = true;
+}
+
 void Eraser::retry() {
   for (auto& [word, erasure] : ledger_.erasures()) {
     if (erasure.entry == unreadable) {
@@ -142,7 +147,7 @@ bool Eraser::on(const DiskDone& done, std::vector<StoreEvent>& events) {
     return true;  // the cleaner has said it again
   }
   if (done.status != DiskStatus::done) {
-    found->second.entry = unreadable;
+    skip(found->second);
   } else if (was_writing) {
     found->second.entry = written;
     unsynced_.push_back({word_, record});
@@ -162,7 +167,7 @@ void Eraser::on_synced(DiskStatus status) {
       overwritten_.insert(record);
       finish(word);
     } else {
-      found->second.entry = unreadable;
+      skip(found->second);
     }
   }
   looked_at_ = {};
@@ -188,7 +193,7 @@ void Eraser::look_for_message(Slice bytes, Erasure& erasure) {
     }
     if (record.kind == RecordKind::pack && log != nullptr && holds_others(walk, *log)) {
       if (!walk.is_body_whole()) {
-        erasure.entry = unreadable;  // another node may still bring the others
+        skip(erasure);  // another node may still bring the others
         return;
       }
       keep_others(walk, *log);
@@ -203,7 +208,7 @@ void Eraser::look_for_message(Slice bytes, Erasure& erasure) {
     return;
   }
   if (walk.is_broken()) {
-    erasure.entry = unreadable;  // behind that it may still lie
+    skip(erasure);  // behind that it may still lie
   } else {
     finish(word_);
   }

@@ -50,6 +50,7 @@ class Eraser {
   void stop() { is_stopped_ = true; }
   // Resumes the erasures that have failed.
   void retry();
+  bool take_has_skipped() { return std::exchange(has_skipped_, false); }
   // Whether a segment with an erased message waits for a checkpoint before it can be compacted.
   bool take_checkpoint_request() { return std::exchange(needs_checkpoint_, false); }
   // Whether it was an answer to the eraser.
@@ -65,6 +66,7 @@ class Eraser {
   bool choose();
   void finish(Place word);
   void mark_finished();
+  void skip(Erasure& erasure);
   void on_synced(DiskStatus status);
   void look_for_message(Slice bytes, Erasure& erasure);
   static bool holds_others(const RecordWalk& walk, const Log& log);
@@ -82,6 +84,7 @@ class Eraser {
   Place writing_to_;   // segment 0: nowhere
   Place word_;         // of the erasure that is under way
   bool is_syncing_ = false;
+  bool has_skipped_ = false;
   std::vector<Unsynced> unsynced_;  // all in one segment
   Place looked_at_;                 // the durable end when there was nothing to do
   // By this process, and durably. Several words may speak of one record.

@@ -1,4 +1,4 @@
-// MaintenanceRetry: when compaction and erasure try again what an I/O error made them skip.
+// MaintenanceRetry: when compaction and erasure try again what they could not read or write.
 //
 // A network volume can lack its old files for a while, and a bad sector fails for good. The delay
 // therefore grows as long as the retries fail, by an eighth of the time that has passed.

@@ -24,7 +24,8 @@ void MessageReader::read(const ReadMessages& wish, const Log* log,
   go_on(waiting, *log, events);
 }
 
-bool MessageReader::on(const DiskDone& done, Ledger& ledger, std::vector<StoreEvent>& events) {
+bool MessageReader::on(const DiskDone& done, Instant now, Ledger& ledger,
+                       std::vector<StoreEvent>& events) {
   const auto found = waiting_.find(done.ticket.value);
   if (found == waiting_.end()) {
     return false;
@@ -35,6 +36,7 @@ bool MessageReader::on(const DiskDone& done, Ledger& ledger, std::vector<StoreEv
     waiting.fetched.has_failed = done.status != DiskStatus::done;
     if (!waiting.fetched.has_failed) {
       waiting.fetched.bytes = done.bytes;
+      waiting.fetched.at = now;
     } else if (waiting.wish.first != waiting.wish.last && !std::exchange(waiting.probes, true)) {
       waiting.fetched = {{}, 0, {}};
       waiting.wish.bytes_max = 1;
@@ -89,6 +91,12 @@ void MessageReader::go_on(Waiting& waiting, const Log& log, std::vector<StoreEve
       wish.first = std::exchange(answer.event.damaged, 0);
       goes_on = take(bytes, run->second, wish, log, answer);
     }
+    if (answer.event.damaged == 0) {
+      zeros_.on_read(bytes.view(), place, journal_.identity());
+    } else {
+      answer.event.is_io_error =
+          zeros_.may_be_temporary(bytes.view(), place, journal_.identity(), fetched.at);
+    }
     if (!goes_on) {
       break;
     }
@@ -101,7 +109,7 @@ void MessageReader::go_on(Waiting& waiting, const Log& log, std::vector<StoreEve
       each.bytes = Slice::copy_of(pool_, each.bytes.view());
     }
   }
-  answer.event.is_io_error = answer.event.damaged != 0 && fetched.has_failed;
+  answer.event.is_io_error |= answer.event.damaged != 0 && fetched.has_failed;
   events.push_back(std::move(answer.event));
 }
 

@@ -8,6 +8,7 @@
 #include "storage/journal/disk_requests.h"
 #include "storage/journal/flipped_bit.h"
 #include "storage/journal/journal.h"
+#include "storage/journal/zero_reads.h"
 #include "storage/ledger/ledger.h"
 #include "storage/ledger/message_probe.h"
 
@@ -21,7 +22,7 @@ class MessageReader {
   // `log` is null if there is none of this name.
   void read(const ReadMessages& wish, const Log* log, std::vector<StoreEvent>& events);
   // Whether it was an answer to the reader.
-  bool on(const DiskDone& done, Ledger& ledger, std::vector<StoreEvent>& events);
+  bool on(const DiskDone& done, Instant now, Ledger& ledger, std::vector<StoreEvent>& events);
 
  private:
   struct Fetched {  // from the disk
@@ -29,6 +30,7 @@ class MessageReader {
     std::uint32_t asked;
     Slice bytes;
     bool has_failed = false;
+    Instant at = {};
   };
   struct Answer {
     MessagesRead event;
@@ -60,6 +62,7 @@ class MessageReader {
   const Journal& journal_;
   DiskRequests& disk_;
   RecordRepair repair_;
+  ZeroReads zeros_;
   ProbeSpread probe_spread_;
   SortedMap<std::uint64_t, std::vector<Waiting>> waiting_;  // by ticket
   // The pack that was read last: who reads messages one by one asks for it again.

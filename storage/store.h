@@ -93,6 +93,10 @@ class Store {
   }
   bool is_ready() const { return is_ready_; }
   bool must_discard_unwritten() const { return is_ready_ && space_.must_discard_unwritten(); }
+  std::uint64_t synced_frames() const { return journal_.durable_number(); }
+  bool lacks_synced_frames() const {
+    return recovery_ != nullptr && recovery_->survey().lacks_synced_frames();
+  }
   bool has_found_corrupt_part() const { return checkpoint_reader_.has_found_corruption(); }
   // Some entries wait for company on their way to the disk: not the moment to end the process.
   bool has_unwritten() const {

@@ -68,6 +68,8 @@ void StoreSupervisor::replace_store() {
   settings_.starts_full = std::exchange(has_lacked_space_, false);
   if (store_ != nullptr && store_->is_ready()) {
     settings_.verifies_deferred_parts = store_->has_found_corrupt_part();
+    settings_.synced_frames = store_->synced_frames();
+    incomplete_since_ = Instant::never();
   }
   draining_ = std::exchange(store_, std::make_unique<Store>(blocks_, settings_));
   if (draining_ != nullptr) {
@@ -242,6 +244,10 @@ void StoreSupervisor::close_if_failed(Events& events, std::size_t from) {
 }
 
 void StoreSupervisor::close(StoreFailed failure, Events& events) {
+  if (store_->lacks_synced_frames()) {
+    wait_for_synced_frames();
+    failure.fault = StoreFault::outage;
+  }
   if (failure.fault != StoreFault::damaged) {
     refused_since_ = Instant::never();
   } else if (!is_damage_confirmed()) {
@@ -262,6 +268,18 @@ void StoreSupervisor::close(StoreFailed failure, Events& events) {
   state_ = State::closed;
   ready_since_ = Instant::never();
   events.emplace_back(std::move(failure));
+}
+
+// A volume that returns from an outage can show zeros or an old size for its newest file, and
+// recovery would truncate the journal there.
+void StoreSupervisor::wait_for_synced_frames() {
+  incomplete_since_ = std::min(incomplete_since_, now_);
+  if (now_ - incomplete_since_ >= read_error_time) {
+    settings_.synced_frames = 0;
+    output_->logs.push_back({LogLevel::error,
+                             "JetStream continues without the last writes that its volume had "
+                             "confirmed; messages that no other replica has are lost"});
+  }
 }
 
 // Only recovery on working storage can establish that the files themselves are wrong.
@@ -323,6 +341,7 @@ void StoreSupervisor::finish_step() {
   } else if (wake_at() <= now_) {
     const bool is_quarantine = std::exchange(wants_quarantine_, false);
     expects_files_ = expects_files_ && !is_quarantine;
+    settings_.synced_frames = is_quarantine ? 0 : settings_.synced_frames;
     state_ = is_quarantine ? State::quarantining : State::probing;
     submit_control(is_quarantine ? DiskAction::quarantine : DiskAction::probe);
   }

@@ -58,6 +58,7 @@ class StoreSupervisor {
   void close_if_failed(Events& events, std::size_t from);
   void close(StoreFailed failure, Events& events);
   bool is_damage_confirmed();
+  void wait_for_synced_frames();
   void back_off();
   void submit_control(DiskAction action);
 
@@ -89,6 +90,7 @@ class StoreSupervisor {
   bool was_read_error_ = false;    // of the previous failed recovery
   bool had_outage_ = false;        // since the process started
   Instant refused_since_ = Instant::never();
+  Instant incomplete_since_ = Instant::never();  // recovery finds fewer frames than were synced
   Instant ready_since_ = Instant::never();
   Instant retry_at_ = Instant::never();
   Duration delay_;

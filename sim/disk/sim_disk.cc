@@ -113,9 +113,7 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     }
     files_.erase(found);
   } else if (op.action == DiskAction::read) {
-    const bool is_short = are_reads_short_ && op.file.kind == DiskFileKind::segment;
-    const std::uint64_t size = is_short ? random_.below(2) * op.size / 2 : op.size;
-    done.bytes = Slice::copy_of(pool, read(op.file, op.offset, size));
+    done.bytes = Slice::copy_of(pool, read_with_faults(op));
   } else if (op.action == DiskAction::truncate) {
     shorten(op.file, op.size);
     sync(found->second);
@@ -125,6 +123,33 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     return write(asked);
   }
   return DiskStatus::done;
+}
+
+void SimDisk::zero_reads() {
+  const bool is_everywhere = random_.below(2) == 0;
+  hole_bytes_ = is_everywhere ? usual_room : sector_bytes + random_.below(100'000);
+  hole_shift_ = is_everywhere ? 0 : random_.below(2 * hole_bytes_);
+  is_damaged_ = true;
+}
+
+std::string SimDisk::read_with_faults(const DiskOp& op) {
+  if (op.file.kind != DiskFileKind::segment) {
+    return read(op.file, op.offset, op.size);
+  }
+  std::string bytes =
+      read(op.file, op.offset, are_reads_short_ ? random_.below(2) * op.size / 2 : op.size);
+  for (std::size_t at = 0; hole_bytes_ > 0 && at < bytes.size(); ++at) {
+    if ((op.offset + at + hole_shift_) / hole_bytes_ % 2 == 0) {
+      bytes[at] = '\0';
+    }
+  }
+  if (zeros_from_.has_value() && zeros_from_->first <= op.file) {
+    const std::uint64_t from = zeros_from_->first == op.file ? zeros_from_->second : 0;
+    const std::size_t size = bytes.size();
+    bytes.resize(std::min(size, from - std::min(from, op.offset)));
+    bytes.resize(size);
+  }
+  return bytes;
 }
 
 DiskStatus SimDisk::write(const Asked& asked) {

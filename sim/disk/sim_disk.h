@@ -82,10 +82,20 @@ class SimDisk {
     read_status_ = status;
     unreadable_text_ = text;
     are_reads_short_ = false;
+    hole_bytes_ = 0;
+    zeros_from_.reset();
     is_damaged_ = true;
   }
   // Reads of segments succeed with only a part of their bytes, or none. fail_reads() ends that.
   void shorten_reads() { are_reads_short_ = is_damaged_ = true; }
+  // Reads of segments succeed, but with zeros: everywhere, or in every other stretch of a file.
+  // fail_reads() ends that.
+  void zero_reads();
+  // The same, for all bytes of the journal from this one on.
+  void zero_reads_from(DiskFile file, std::uint64_t offset) {
+    zeros_from_ = {file, offset};
+    is_damaged_ = true;
+  }
   void fill() { room_ = used_bytes(); }
   void empty() { room_ = usual_room; }
   void flip_bit(DiskFile file, std::uint64_t bit);
@@ -138,6 +148,7 @@ class SimDisk {
   std::optional<DiskStatus> act_on_directory(DiskAction action);
   DiskStatus fail(const Asked& asked, DiskStatus status);
   DiskStatus write(const Asked& asked);
+  std::string read_with_faults(const DiskOp& op);
   void add_chunk(File& file, const Asked& asked);
   static void reload(File& file);
   Asked take_next();
@@ -174,6 +185,9 @@ class SimDisk {
   DiskStatus read_status_ = DiskStatus::done;
   std::string unreadable_text_;
   bool are_reads_short_ = false;
+  std::uint64_t hole_bytes_ = 0;
+  std::uint64_t hole_shift_ = 0;
+  std::optional<std::pair<DiskFile, std::uint64_t>> zeros_from_;
 };
 
 }  // namespace rubus

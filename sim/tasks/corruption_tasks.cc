@@ -29,13 +29,13 @@ void store_fragile_messages(TaskWorld& world, std::uint64_t count, std::size_t p
   world.end_faults();
 }
 
-void corrupt_fragile_messages(Node& node) {
+void corrupt_fragile_messages(Node& node, std::string_view wrong = "corrupt!") {
   SimDisk& disk = node.disk(0);
   for (const DiskFile file : disk.files()) {
     const std::string bytes = disk.read(file, 0, disk.size_of(file));
     for (auto at = bytes.find(fragile_payload); at != std::string::npos;
          at = bytes.find(fragile_payload, at + 1)) {
-      disk.overwrite(file, at, "corrupt!");
+      disk.overwrite(file, at, wrong);
     }
   }
 }
@@ -91,15 +91,17 @@ void fail_reads(TaskWorld& world, DiskStatus status) {
   }
 }
 
-void shorten_reads(TaskWorld& world) {
+// Reads succeed, but end early or return zeros.
+void spoil_reads(TaskWorld& world) {
+  const bool are_short = one_in(world, 3);
   for (Node& node : world.nodes()) {
-    node.disk(0).shorten_reads();
+    are_short ? node.disk(0).shorten_reads() : node.disk(0).zero_reads();
   }
 }
 
 void begin_read_errors(TaskWorld& world) {
-  if (one_in(world, 3)) {
-    shorten_reads(world);
+  if (one_in(world, 2)) {
+    spoil_reads(world);
   } else {
     fail_reads(world, one_in(world, 2) ? DiskStatus::failed : DiskStatus::not_found);
   }
@@ -122,12 +124,12 @@ void wait_for_unreadable_messages(TaskWorld& world) {
   consume(world, "C", 23, true);
 }
 
-// A volume that returns from an outage lists its files, but reads of them end early.
-void recover_from_short_reads(TaskWorld& world) {
+// A volume that returns from an outage lists its files, but reads of them are wrong.
+void recover_from_wrong_reads(TaskWorld& world) {
   world.create_stream("A");
   add_consumer(world, "C", R"("ack_policy":"explicit")");
   store_messages(world, "A.a", 20);
-  shorten_reads(world);
+  spoil_reads(world);
   for (Node& node : world.nodes()) {
     world.inject({FaultKind::crash, {node.number()}, {}, 1'000'000, 0});
   }
@@ -135,6 +137,59 @@ void recover_from_short_reads(TaskWorld& world) {
   fail_reads(world, DiskStatus::done);
   world.end_faults();
   consume(world, "C", 20, true);
+}
+
+void hide_the_journal_from_the_fragile_payload(SimDisk& disk) {
+  for (const DiskFile file : disk.files()) {
+    const std::size_t at = disk.read(file, 0, disk.size_of(file)).find(fragile_payload);
+    if (at != std::string::npos) {
+      disk.zero_reads_from(file, at);
+      return;
+    }
+  }
+}
+
+// A volume returns from an outage with zeros for its last flushes, which no superblock lists yet.
+void reopen_without_the_last_flushes(TaskWorld& world) {
+  world.create_stream("A");
+  store_messages(world, "A.a", 1 + world.random().below(20));
+  world.wait(seconds(12));
+  require(mentions(world.request("A.a", fragile_payload).payload(), R"("seq")"), "a publish fails");
+  const std::uint64_t count = number_in(world.api("STREAM.INFO.A"), "messages");
+  for (Node& node : world.nodes()) {
+    hide_the_journal_from_the_fragile_payload(node.disk(0));
+    node.disk(0).fail_next(DiskAction::write, DiskStatus::failed);
+  }
+  world.send({"A.a", "", "", "this write fails"});
+  const bool is_lasting = world.nodes().size() == 1 && one_in(world, 4);
+  world.wait(seconds(is_lasting ? 620 : 2 + draw(world, 60)));
+  if (is_lasting) {
+    require(mentions(world.monitor(world.nodes()[0], "/healthz"), "ok"), "the store stays closed");
+    return;
+  }
+  fail_reads(world, DiskStatus::done);
+  world.end_faults();
+  add_consumer(world, "C", R"("ack_policy":"none")");
+  require(number_in(world.api("STREAM.INFO.A"), "messages") >= count, "a reopening loses messages");
+  consume(world, "C", count, false);
+}
+
+// The zeros stay on every replica. The consumer waits once, and then passes them.
+void skip_lasting_zeros(TaskWorld& world) {
+  world.create_stream("A", R"(,"retention":"workqueue")");
+  add_consumer(world, "C", R"("ack_policy":"explicit")");
+  const std::uint64_t lost = 1 + world.random().below(3);
+  store_fragile_messages(world, lost, 40'000);
+  for (Node& node : world.nodes()) {
+    corrupt_fragile_messages(node, std::string(4096, '\0'));
+  }
+  const Instant start = world.now();
+  while (number_in(world.api("STREAM.INFO.A"), "messages") > 3) {
+    require(world.now() < start + seconds(900), "zeros stop a consumer for good");
+    world.ask("$JS.API.CONSUMER.MSG.NEXT.A.C", R"({"batch":1,"expires":4000000000})");
+    world.wait(seconds(20));
+  }
+  require(world.now() >= start + seconds(600), "zeros delete a message at once");
 }
 
 bool holds_fragile_payload(const SimDisk& disk) {
@@ -393,7 +448,15 @@ std::vector<Task> corruption_tasks() {
            .nodes = {1, 3},
            .has_random_faults = false},
           {.name = "copies/unreadable_at_start",
-           .play = recover_from_short_reads,
+           .play = recover_from_wrong_reads,
+           .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "copies/zeros_after_an_outage",
+           .play = reopen_without_the_last_flushes,
+           .nodes = {1, 3},
+           .has_random_faults = false},
+          {.name = "copies/lasting_zeros",
+           .play = skip_lasting_zeros,
            .nodes = {1, 3},
            .has_random_faults = false},
           {.name = "copies/unreadable_move",

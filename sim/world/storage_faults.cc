@@ -135,6 +135,8 @@ void StorageFaults::fail_reads(Node& node, Instant end, std::string_view variant
   excuse(node, end);
   if (variant == "short") {
     node.disk(0).shorten_reads();
+  } else if (variant == "zeros") {
+    node.disk(0).zero_reads();
   } else {
     node.disk(0).fail_reads(variant == "missing" ? DiskStatus::not_found : DiskStatus::failed);
   }

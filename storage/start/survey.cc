@@ -36,6 +36,7 @@ void Survey::start(std::vector<DiskListing::File> segments, const Superblock& kn
   footer_reads_.resize(segments_.size());
   identity_ = known.identity;
   known_number_ = known.number;
+  synced_frames_ = settings.synced_frames;
   known_ranges_ = known.segments;
   scan_.set_identity(identity_);
   end_.segments = segments_.empty() ? 0 : segments_.back().file.number;
@@ -524,6 +525,12 @@ void Survey::go_on_behind_damage() {
 }
 
 void Survey::end_journal() {
+  if (end_.number < synced_frames_) {
+    lacks_synced_frames_ = true;
+    refuse(trouble_at(segment_file(stop_.segment), stop_.offset, 0,
+                      "lacks writes that the volume had confirmed"));
+    return;
+  }
   name_hurt();
   disk_.forget_early();
   // Of those that were made ahead one may be missing: the others are made anew.

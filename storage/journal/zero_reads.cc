@@ -1,0 +1,51 @@
+#include "storage/journal/zero_reads.h"
+
+#include <array>
+#include <cstddef>
+
+namespace rubus {
+
+namespace {
+
+constexpr Duration confirmation_time = seconds(600);
+
+// A hole can begin and end at any byte, but it is not shorter than a sector.
+bool has_hole(std::string_view records, Place place, std::uint64_t identity) {
+  static constexpr std::array<char, 512> sector{};
+  RecordWalk walk(records, place, identity);
+  while (walk.next()) {
+    if (!walk.is_body_whole() && !walk.is_body_erased() &&
+        (walk.body().ends_with('\0') ||
+         walk.body().contains(std::string_view(sector.data(), sector.size())))) {
+      return true;
+    }
+  }
+  const std::size_t at = walk.place().offset - place.offset;
+  const std::string_view head = walk.is_broken() ? records.substr(at, head_bytes) : "";
+  return head.starts_with('\0') || head.ends_with('\0');
+}
+
+}  // namespace
+
+bool ZeroReads::may_be_temporary(std::string_view records, Place place, std::uint64_t identity,
+                                 Instant now) {
+  if (!has_hole(records, place, identity)) {
+    return false;
+  }
+  // Nobody knows what a segment held while no reader asked for it.
+  absl::erase_if(segments_,
+                 [now](const auto& each) { return now - each.second.seen_at > confirmation_time; });
+  Zeros& zeros = segments_.try_emplace(place.segment, Zeros{place, now, now}).first->second;
+  zeros.seen_at = now;
+  return now - zeros.since < confirmation_time;
+}
+
+void ZeroReads::on_read(std::string_view records, Place place, std::uint64_t identity) {
+  const auto found = segments_.find(place.segment);
+  if (found != segments_.end() && found->second.first == place &&
+      !has_hole(records, place, identity)) {
+    segments_.erase(found);
+  }
+}
+
+}  // namespace rubus

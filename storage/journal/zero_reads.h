@@ -1,0 +1,33 @@
+// ZeroReads: decides whether zeros in place of a record prove that it is lost.
+//
+// A network file system can return zeros, without an error, for data that it cannot reach. They
+// count as an I/O error until a segment has shown them for ten minutes (ADR 25).
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "engine/base/sorted.h"
+#include "engine/base/time.h"
+#include "storage/ledger/record.h"
+
+namespace rubus {
+
+class ZeroReads {
+ public:
+  // `records` were read from `place`, and one of them is damaged. True if it may still be intact.
+  bool may_be_temporary(std::string_view records, Place place, std::uint64_t identity, Instant now);
+  // For any other read: the wait begins anew once the first zeros of a segment are gone.
+  void on_read(std::string_view records, Place place, std::uint64_t identity);
+
+ private:
+  struct Zeros {
+    Place first;  // of the read that found them
+    Instant since;
+    Instant seen_at;
+  };
+
+  SortedMap<std::uint32_t, Zeros> segments_;
+};
+
+}  // namespace rubus
