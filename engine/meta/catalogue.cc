@@ -16,7 +16,8 @@ enum class CatalogueSection : std::uint8_t {
   adopted_log = 1,
   move = 2,
   evacuated_node = 3,
-  saved_consumers = 4
+  saved_consumers = 4,
+  origin = 5
 };
 
 // A lost server moves all its streams, and memory may not hold more copies of large configurations.
@@ -156,6 +157,7 @@ void Catalogue::erase_move(GroupId group) {
 
 GroupId Catalogue::apply_one(std::uint64_t /*index*/, const FeatureLevelRaised& command) {
   feature_level_ = std::max(feature_level_, command.level);
+  origin_ = origin_ == 0 ? command.origin : origin_;
   return {};
 }
 
@@ -210,6 +212,10 @@ GroupId Catalogue::apply_one(std::uint64_t /*index*/, const MemoryConsumerSaved&
 }
 
 void Catalogue::write_sections(PackWriter& writer) const {
+  if (origin_ != 0) {
+    writer.byte(static_cast<std::uint8_t>(CatalogueSection::origin));
+    writer.number(origin_);
+  }
   if (!consumers_.empty()) {
     writer.byte(static_cast<std::uint8_t>(CatalogueSection::saved_consumers));
     consumers_.write(writer);
@@ -262,6 +268,9 @@ bool Catalogue::read_section(PackReader& reader) {
       return true;
     case CatalogueSection::saved_consumers:
       return consumers_.read(reader);
+    case CatalogueSection::origin:
+      origin_ = read_cluster_origin(reader);
+      return true;
   }
   return false;
 }

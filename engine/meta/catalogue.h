@@ -66,6 +66,7 @@ struct StreamUnwanted {
 // Every member has announced this level. The committed level never decreases.
 struct FeatureLevelRaised {
   FeatureLevel level = 0;
+  std::uint64_t origin = 0;  // the first one other than 0 identifies the cluster for good
 };
 // A stream that `member` stored as a standalone server becomes a group with that one member.
 struct StreamAdopted {
@@ -160,6 +161,7 @@ class Catalogue {
   // What a server is charged for it; see config_memory.h.
   std::uint64_t memory_bytes() const { return memory_bytes_ + consumers_.memory_bytes(); }
   FeatureLevel feature_level() const { return feature_level_; }
+  std::uint64_t origin() const { return origin_; }
   // The entries after applied(), up to `index`, hold no commands.
   void skip_to(std::uint64_t index) { applied_ = index > applied_ ? index : applied_; }
   // Null: there is none.
@@ -245,6 +247,7 @@ class Catalogue {
   std::uint64_t memory_bytes_ = 0;
   std::uint64_t applied_ = 0;
   FeatureLevel feature_level_ = 0;
+  std::uint64_t origin_ = 0;
 };
 
 }  // namespace rubus

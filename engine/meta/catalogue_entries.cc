@@ -103,6 +103,9 @@ void write_one(PackWriter& writer, const StreamUnwanted& command) {
 void write_one(PackWriter& writer, const FeatureLevelRaised& command) {
   writer.byte(static_cast<std::uint8_t>(CommandKind::feature_level_raised));
   writer.number(command.level);
+  if (command.origin != 0) {
+    writer.number(command.origin);
+  }
 }
 void write_one(PackWriter& writer, const StreamAdopted& command) {
   writer.byte(static_cast<std::uint8_t>(CommandKind::stream_adopted));
@@ -144,6 +147,11 @@ void write_one(PackWriter& writer, const MemoryConsumerSaved& command) {
   writer.text(command.config);
   writer.number(command.position.term);
   writer.number(command.position.index);
+}
+
+FeatureLevelRaised read_raised_level(PackReader& reader) {
+  const FeatureLevel level = read_feature_level(reader);
+  return {level, reader.rest().empty() ? 0 : read_cluster_origin(reader)};
 }
 
 }  // namespace
@@ -194,7 +202,7 @@ bool read_catalogue_entry(std::string_view bytes, CatalogueCommand& command) {
       break;
     }
     case CommandKind::feature_level_raised:
-      command = FeatureLevelRaised{read_feature_level(reader)};
+      command = read_raised_level(reader);
       break;
     case CommandKind::stream_adopted:
       command = read_adoption(reader);

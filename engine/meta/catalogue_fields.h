@@ -21,6 +21,16 @@ inline FeatureLevel read_feature_level(PackReader& reader) {
   return static_cast<FeatureLevel>(level);
 }
 
+// The store keeps it in the term of a vote.
+inline std::uint64_t read_cluster_origin(PackReader& reader) {
+  constexpr std::uint64_t end = std::uint64_t{1} << 56U;
+  const std::uint64_t origin = reader.number();
+  if (origin < 2 || origin >= end) {
+    reader.fail();
+  }
+  return origin;
+}
+
 inline void write_members(PackWriter& writer, const std::vector<MemberId>& members) {
   writer.number(members.size());
   for (const MemberId member : members) {

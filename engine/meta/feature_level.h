@@ -84,6 +84,7 @@ inline constexpr FeatureLevel searched_positions = 5;   // ConsumerEvent::Kind::
 inline constexpr FeatureLevel pause_probes = 5;         // the leader notices probe and probed
 inline constexpr FeatureLevel deletion_receipts = 5;    // the leader notice deleted is confirmed
 inline constexpr FeatureLevel saved_consumers = 5;      // MemoryConsumerSaved
+inline constexpr FeatureLevel cluster_origins = 5;      // FeatureLevelRaised::origin
 inline constexpr FeatureLevel endless_pulls = 5;        // ConsumerEvent::Kind::endless_pulls
 }  // namespace feature
 

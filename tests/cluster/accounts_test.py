@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import signal
 
 from bus_client import ConnectionEnded, deliveries, wait_interest
@@ -260,6 +261,33 @@ class Bootstrap(ServerCase):
         answer = self.ask(client, "STREAM.CREATE.S", '{"name":"S","num_replicas":3}',
                           until=lambda answer: "error" not in answer)
         self.assertEqual(len(answer["cluster"]["replicas"]), 2)
+
+    def test_an_intact_server_refuses_a_second_cluster_and_keeps_its_streams(self):
+        nodes = self.start([1], [0], [0])
+        client = nodes[2].connect()
+        self.ask(client, "STREAM.CREATE.S", '{"name":"S","subjects":["s"],"num_replicas":3}',
+                 until=lambda answer: "error" not in answer)
+        self.publish(client, "s", "kept", 1)
+        for node in nodes:
+            sp.wait_until(lambda node=node: node.server.get_json("/jsz")["messages"] == 1, "a copy")
+        self.publish(client, "s", "kept too", 2)
+        stores = [os.path.join(self.workspace.path, node.name) for node in nodes[:2]]
+        for node in nodes:
+            node.kill()
+        for node, store in zip(nodes, stores, strict=False):
+            shutil.move(store, f"{store}.away")
+            node.start()
+        self.ask(nodes[0].connect(), "STREAM.CREATE.N", '{"name":"N","num_replicas":2}',
+                 until=lambda answer: "error" not in answer)
+        nodes[2].start()
+        self.wait_log(nodes, "refuses server .*bootstrapped separately")
+        for node in nodes[:2]:
+            node.kill()
+        shutil.rmtree(stores[0])
+        shutil.move(f"{stores[0]}.away", stores[0])
+        nodes[0].start()  # its quorum needs the server that met the second cluster
+        self.assertEqual(list(self.read_all(nodes[2].connect(), "S").values()),
+                         ["kept", "kept too"])
 
     def test_a_route_to_a_server_without_jetstream_is_no_obstacle(self):
         nodes = [self.node() for _ in range(4)]

@@ -30,6 +30,7 @@ void CatalogueKeeper::begin() {
     context_.step.store->list.emplace_back(OpenLog{log, false});
     groups_.add(catalogue_group, log).begin();
   }
+  identity_.set_origin(certain_.origin());
   found_if_complete();
 }
 
@@ -69,7 +70,7 @@ bool CatalogueKeeper::refuses(MemberId member) const {
 
 // A server with an empty store joins the most recently recovered cluster that it meets.
 void CatalogueKeeper::learn_cluster_id(MemberId from, const Greeting& greeting) {
-  if (greeting.cluster_id <= cluster_id_) {
+  if (!identity_.is_succeeded_by(greeting)) {
     return;
   }
   if (own_greeting().is_founded) {
@@ -79,10 +80,7 @@ void CatalogueKeeper::learn_cluster_id(MemberId from, const Greeting& greeting) 
         "it, start with an empty store directory";
     return;
   }
-  cluster_id_ = greeting.cluster_id;
-  context_.step.store->list.emplace_back(OpenLog{cluster_identity_log, false});
-  context_.step.store->list.emplace_back(
-      SaveVote{cluster_identity_log, 1, static_cast<std::uint64_t>(cluster_id_)});
+  identity_.join(greeting);
 }
 
 // An offline member counts as level 0, so the level waits until it returns or is removed.
@@ -100,7 +98,8 @@ void CatalogueKeeper::raise_feature_level() {
   if (level > latest_.feature_level()) {
     context_.step.log(LogLevel::info, "JetStream cluster moves to feature level " +
                                           number_text(level) + "; servers below it cannot join");
-    propose(FeatureLevelRaised{level});
+    const bool sets_origin = level >= feature::cluster_origins && latest_.origin() == 0;
+    propose(FeatureLevelRaised{level, sets_origin ? ClusterIdentity::new_origin(self()) : 0});
   }
 }
 
@@ -119,7 +118,7 @@ Greeting CatalogueKeeper::own_greeting() const {
                     options.monitor.tags,
                     supported_feature_level(context_),
                     certain_.feature_level()};
-  greeting.cluster_id = cluster_id_;
+  identity_.describe(greeting);
   if (greeting.nodes == 0) {
     greeting.nodes = links_.named_servers().size();
     greeting.named = named_servers_digest(links_.named_servers());
@@ -147,7 +146,7 @@ bool CatalogueKeeper::on_greeting(MemberId from, std::string_view text) {
       next_refusal_log_ = context_.step.now + seconds(30);
       const std::string reason =
           is_foreign(greetings_[from])
-              ? "its store has another cluster identity because of 'rubus recover'"
+              ? std::string(identity_.difference(greetings_[from]))
               : "it supports feature level " + number_text(peer_level(from)) +
                     " and the cluster uses level " + number_text(certain_.feature_level()) +
                     "; upgrade that server";
@@ -372,6 +371,7 @@ CatalogueKeeper::Change CatalogueKeeper::commit(std::uint64_t index, CatalogueCo
   std::string name = deleted == nullptr ? std::string() : deleted->config.name;
   const GroupId changed = certain_.apply(index, command);
   saved_.note_change(certain_, changed);
+  identity_.set_origin(certain_.origin());
   return {changed, std::move(command), std::move(name)};
 }
 
@@ -468,6 +468,7 @@ bool CatalogueKeeper::install(CatalogueDecoder snapshot, LogPosition at) {
   certain_ = std::move(decoded->catalogue);
   latest_ = decoded->copy.has_value() ? std::move(*decoded->copy) : Catalogue(certain_);
   replacer_.on_metadata_replaced();
+  identity_.set_origin(certain_.origin());
   store_saved();
   return true;
 }

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "engine/jetstream/catalogue/bootstrap.h"
+#include "engine/jetstream/catalogue/cluster_identity.h"
 #include "engine/jetstream/catalogue/greeting.h"
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/catalogue/replica_replacer.h"
@@ -43,7 +44,7 @@ class CatalogueKeeper {
     return restored_.add_checkpoint(checkpoint, context_.step.work);
   }
   void restore(std::span<const CheckpointPart> checkpoint);
-  void restore_cluster_id(std::uint64_t id) { cluster_id_ = static_cast<std::int64_t>(id); }
+  void restore_identity(const SaveVote& stored) { identity_.restore(stored); }
   // Everything was found that there is; the group exists from here on.
   void begin();
 
@@ -166,9 +167,7 @@ class CatalogueKeeper {
   void forget_replaced();
   void raise_feature_level();
   void learn_cluster_id(MemberId from, const Greeting& greeting);
-  bool is_foreign(const Greeting& greeting) const {
-    return greeting.is_founded && greeting.cluster_id != cluster_id_;
-  }
+  bool is_foreign(const Greeting& peer) const { return !identity_.difference(peer).empty(); }
   // Sets halt_reason() and returns false if this server does not support the level.
   bool require_level(FeatureLevel level);
   void halt_at_unreadable(const std::string& what);
@@ -188,7 +187,7 @@ class CatalogueKeeper {
   std::uint64_t saved_at_ = 0;
   SortedMap<MemberId, Greeting> greetings_;
   std::string halt_reason_;
-  std::int64_t cluster_id_ = 0;
+  ClusterIdentity identity_{context_.step};
   Instant next_refusal_log_;  // a refused peer reconnects again and again
   MemberId chosen_;           // who is to begin
   Greeting told_;             // as others know it

@@ -30,11 +30,12 @@ std::string greeting_frame(const Greeting& greeting) {
   for (const std::string& tag : greeting.tags) {
     writer.text(tag);
   }
-  if (greeting.supported_level > 0 || greeting.cluster_id != 0) {
+  const bool has_identity = greeting.cluster_id != 0 || greeting.origin != 0;
+  if (greeting.supported_level > 0 || has_identity) {
     write_pair(writer, greeting.supported_level, greeting.committed_level);
   }
-  if (greeting.cluster_id != 0) {
-    write_pair(writer, greeting.cluster_id, 0);
+  if (has_identity) {
+    write_pair(writer, greeting.cluster_id, static_cast<std::int64_t>(greeting.origin));
   }
   write_pair(writer, greeting.room.memory, greeting.room.file);
   return frame;
@@ -66,6 +67,7 @@ std::optional<Greeting> read_greeting(std::string_view frame) {
       greeting.committed_level = static_cast<FeatureLevel>(greeting.room.file);
     } else if (pairs == 3) {
       greeting.cluster_id = greeting.room.memory;
+      greeting.origin = static_cast<std::uint64_t>(greeting.room.file);
     }
     PackReader room(text.substr(1));
     greeting.room.memory = room.signed_number();

@@ -8,7 +8,7 @@
 //
 // The feature levels travel in another such text before the last one. A server without levels
 // reads it as a capacity and then overwrites it with the real one, so it accepts the frame.
-// A cluster id other than 0 follows the levels in the same way.
+// The cluster id and the origin follow the levels in the same way, unless both are 0.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +34,7 @@ struct Greeting {
   FeatureLevel supported_level = 0;
   FeatureLevel committed_level = 0;  // as far as the sender has applied the metadata log
   std::int64_t cluster_id = 0;       // raised by `rubus recover`
+  std::uint64_t origin = 0;          // differs between clusters; 0: not known yet
 
   friend bool operator==(const Greeting&, const Greeting&) = default;
 };

@@ -109,7 +109,7 @@ RaftGroup& LocalReplicas::add_group(GroupId id, LogId log) {
 
 void LocalReplicas::on(LogFound& found) {
   if (found.log == cluster_identity_log) {
-    catalogue_.restore_cluster_id(found.vote.vote);
+    catalogue_.restore_identity(found.vote);
     return;
   }
   receiver.restore(found.log, TransferProgress::take_from(found.parts));

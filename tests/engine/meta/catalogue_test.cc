@@ -59,6 +59,21 @@ TEST(Catalogue, a_log_is_adopted_once_even_after_deletion_and_a_checkpoint) {
   EXPECT_EQ(catalogue.find_adopted({1}, {7}), GroupId{5});
 }
 
+TEST(Catalogue, keeps_its_first_origin_in_entries_and_checkpoints) {
+  Catalogue catalogue = three_nodes();
+  for (const std::uint64_t origin : {0U, 77U, 0U, 88U}) {
+    CatalogueCommand decoded;
+    ASSERT_TRUE(read_catalogue_entry(
+        catalogue_entry(FeatureLevelRaised{feature::cluster_origins, origin}), decoded));
+    catalogue.apply(catalogue.applied() + 1, decoded);
+  }
+  const std::string bytes = written(catalogue);
+  PackReader reader(bytes);
+  Catalogue restored;
+  ASSERT_TRUE(restored.read(reader));
+  EXPECT_EQ(restored.origin(), 77U);
+}
+
 TEST(Catalogue, saves_consumers_up_to_a_limit_until_their_stream_is_deleted) {
   Catalogue catalogue = three_nodes();
   const auto apply = [&catalogue](const CatalogueCommand& command) {
