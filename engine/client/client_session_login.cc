@@ -262,6 +262,9 @@ InfoFacts ClientSession::info_facts() const {
   facts.connect_urls =
       facts.is_websocket ? context_.step.websocket_urls : context_.step.connect_urls;
   facts.cluster = context_.step.cluster_name;
+  if (connect_info_sent_) {
+    facts.max_payload = max_payload();
+  }
   return facts;
 }
 
@@ -277,14 +280,15 @@ void ClientSession::send_info(InfoFacts facts) {
   send(build_info(*context_.step.options, facts));
 }
 
+// Some clients take the first line after CONNECT for the PONG. The INFO that follows it is current.
 void ClientSession::send_news_info() {
-  if (!is_closing() && has_connected_ && connect_.protocol >= 1) {
+  if (!is_closing() && connect_info_sent_ && connect_.protocol >= 1) {
     send_info(info_facts());
   }
 }
 
 void ClientSession::send_lame_duck_info() {
-  if (!is_closing() && has_connected_ && connect_.protocol >= 1) {
+  if (!is_closing() && connect_info_sent_ && connect_.protocol >= 1) {
     InfoFacts facts = info_facts();
     facts.lame_duck = true;
     send_info(facts);

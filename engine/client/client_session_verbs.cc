@@ -498,7 +498,6 @@ void ClientSession::send_connect_info() {
   facts.auth_required = login_.authorization().is_required();
   facts.connect_info = true;
   facts.remote_account = account_->name();
-  facts.max_payload = max_payload();
   facts.account_is_system = account_->is_system();
   send_info(std::move(facts));
 }

@@ -176,6 +176,21 @@ class ClientUrls(ClusterCase):
         expected = {f"127.0.0.1:{nodes[0].client_port}", "bus.example.org:4333"}
         sp.wait_until(lambda: self.urls(client) == expected, f"connect_urls {expected}")
 
+    def test_a_new_node_is_announced_only_after_the_first_pong_and_with_the_accounts_limit(self):
+        top = "accounts { A { users: [{user: a, password: a}], limits: {max_payload: 1000} } }"
+        nodes = [self.node(), self.node()]
+        nodes[0].configure(top=top).start()
+        watcher = nodes[0].connect("a").sync()
+        with sp.Client(nodes[0].client_port, handshake=False) as late:
+            late.line()
+            late.send(b'CONNECT {"protocol":1,"verbose":true,"user":"a","pass":"a"}\r\n')
+            self.assertEqual(late.line(), "+OK")
+            nodes[1].configure(routes=[nodes[0].url], top=top).start()
+            self.wait_urls(watcher, nodes)
+            late.send(b"PING\r\n")
+            self.assertEqual(late.line_but_ping(), "PONG")
+        self.assertEqual(watcher.info["max_payload"], 1000)
+
     def test_a_lame_duck_is_taken_from_the_addresses_before_it_ends(self):
         nodes = self.mesh(3, top='lame_duck_duration: "30s"\nlame_duck_grace_period: "20s"')
         watcher, guest = nodes[0].connect(), nodes[2].connect()
