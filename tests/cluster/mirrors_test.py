@@ -202,6 +202,26 @@ class Domains(CopyCase):
         self.fill(self.there, "s.a", "c")
         self.expect(self.here, "T", "abc")
 
+    def test_a_source_continues_an_origin_that_started_once_without_its_store(self):
+        if not (self.leaf.is_rubus and self.hub.is_rubus):
+            self.skipTest("nats-server copies the returning origin from its start")
+        store = self.workspace.file(self.hub.name)
+        self.create(self.there, "S", 1)
+        self.fill(self.there, "s.a", "ab")
+        self.copy(self.here, "T", sources=[self.origin("S")])
+        self.expect(self.here, "T", "ab")
+        self.hub.kill()
+        shutil.move(store, f"{store}.away")
+        self.there = self.hub.start().connect()
+        self.create(self.there, "S", 1)
+        self.fill(self.there, "s.a", "c")
+        self.expect(self.here, "T", "abc")
+        self.hub.kill()
+        shutil.rmtree(store)
+        shutil.move(f"{store}.away", store)
+        self.fill(self.hub.start().connect(), "s.a", "d")
+        self.expect(self.here, "T", "abcd")
+
     def test_a_source_follows_an_origin_that_lost_its_last_messages(self):
         if not (self.leaf.is_rubus and self.hub.is_rubus):
             self.skipTest("nats-server skips the reused sequences")

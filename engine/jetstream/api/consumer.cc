@@ -125,7 +125,8 @@ std::optional<ApiError> check_identity(const ApiCall& call, const StreamHost& ho
     return refusal(restored_origin_mark, shared);
   }
   return refusal(copied_earlier_mark,
-                 find_copied_earlier(header_value(call.headers, earlier_origins_header), notes));
+                 find_copied_earlier(header_value(call.headers, earlier_origins_header), notes,
+                                     actual, host.stream().last_sequence()));
 }
 
 // Answers once the consumer knows how many messages are pending.

@@ -389,8 +389,10 @@ bool ConsumerHost::on_timer() {
     inactivity_.postpone(now() + held_requests_within);
   }
   const bool has_letters = !consumer_->leaving().empty() || consumer_->deferred().copies() > 0;
+  // No client can reach a consumer whose account has lost JetStream.
+  const bool is_kept = has_client() || has_letters || !home_.streams().is_enabled;
   const bool is_used = config().inactive_threshold <= Duration() ||
-                       !inactivity_.has_expired(*consumer_, now(), has_client() || has_letters);
+                       !inactivity_.has_expired(*consumer_, now(), is_kept);
   pump();
   return is_used;
 }

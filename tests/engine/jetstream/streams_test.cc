@@ -188,6 +188,30 @@ TEST(Streams, stay_with_their_account_when_a_reload_brings_others) {
   EXPECT_TRUE(has(info, R"("storage":40,)")) << info;
 }
 
+TEST(Streams, keep_inactive_consumers_while_their_account_lacks_jetstream) {
+  Options options = StreamsStage::default_options();
+  AccountOptions& own = options.accounts.emplace_back();
+  own.name = global_account_name;
+  own.jetstream = AccountJetstream();
+  Options without = options;
+  without.accounts.back().jetstream.reset();
+  without.accounts.emplace_back().name = "other";
+  StreamsStage stage(options);
+  stage.answer("$JS.API.STREAM.CREATE.S", create);
+  stage.answer("$JS.API.CONSUMER.CREATE.S.C",
+               R"({"stream_name":"S","config":{"name":"C","inactive_threshold":5000000000}})");
+  const auto exists_after = [&](const Options& meanwhile) {
+    stage.shard.reload(meanwhile);
+    for (int second = 0; second < 20; ++second) {
+      stage.shard.advance(seconds(1));
+    }
+    stage.shard.reload(options);
+    return !has(stage.answer("$JS.API.CONSUMER.INFO.S.C", ""), "error");
+  };
+  EXPECT_TRUE(exists_after(without));
+  EXPECT_FALSE(exists_after(options));
+}
+
 constexpr std::string_view create_consumer =
     R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit"}})";
 

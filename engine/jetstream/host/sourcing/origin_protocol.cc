@@ -78,9 +78,13 @@ std::string with_earlier_origin(std::string_view earlier, const SourcePosition& 
   return text;
 }
 
-std::uint64_t find_copied_earlier(std::string_view earlier, const SourcePositions& notes) {
+std::uint64_t find_copied_earlier(std::string_view earlier, const SourcePositions& notes,
+                                  std::string_view identity, std::uint64_t last_sequence) {
   std::uint64_t copied = 0;
   for (const SourcePosition& each : read_earlier_origins(earlier)) {
+    if (each.identity == identity && each.sequence <= last_sequence) {
+      copied = std::max(copied, each.sequence);
+    }
     const std::uint64_t shared = notes.find(std::string(ancestor_note) + each.identity).sequence;
     copied = std::max(copied, std::min(each.sequence, shared));
   }
