@@ -212,14 +212,18 @@ void AccountImports::count_interest(Account& joined) const {
 
 // ---- streams ----
 
-bool AccountImports::imports_from(std::uint64_t place, std::string_view subject) const {
-  return std::ranges::any_of(streams_, [&](const auto& rule) {
-    const std::optional<std::string> exported = rule->wish_there(subject);
+std::optional<ExportedSubject> AccountImports::imported_from(std::uint64_t place,
+                                                             std::string_view subject) const {
+  for (const std::shared_ptr<const StreamImportRule>& rule : streams_) {
+    std::optional<std::string> exported = rule->wish_there(subject);
     const Account* const exporter =
         exported.has_value() ? accounts_.find(rule->account()) : nullptr;
-    return exporter != nullptr &&
-           place_id(accounts_.delivery.subject_space_of(*exporter), *exported) == place;
-  });
+    if (exporter != nullptr &&
+        place_id(accounts_.delivery.subject_space_of(*exporter), *exported) == place) {
+      return ExportedSubject{exporter, std::move(*exported)};
+    }
+  }
+  return std::nullopt;
 }
 
 void AccountImports::add_shadows(Subscription& original) {

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "engine/accounts/import_check.h"
@@ -50,6 +51,11 @@ Sub& original_of(Sub* subscription) {
                                                         : *subscription;
 }
 
+struct ExportedSubject {
+  const Account* exporter = nullptr;
+  std::string subject;
+};
+
 class AccountImports {
  public:
   AccountImports(Accounts& accounts, Account& importer);
@@ -65,8 +71,8 @@ class AccountImports {
   std::string_view text() const { return text_; }
 
   bool has_streams() const { return !streams_.empty(); }
-  // Whether a stream import brings the messages of `place` to `subject` here.
-  bool imports_from(std::uint64_t place, std::string_view subject) const;
+  // The account and subject of `place`, if a stream import brings its messages to `subject` here.
+  std::optional<ExportedSubject> imported_from(std::uint64_t place, std::string_view subject) const;
   void add_shadows(Subscription& original);
   void renew_shadows(Subscription& original);
   static void drop_shadows(Subscription& original);

@@ -111,6 +111,12 @@ bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view su
   return !is_observer_queue(original.queue());
 }
 
+bool leads_to_passed_place(const FanOut& fan, const Shadow& shadow) {
+  return fan.source.path != nullptr &&
+         fan.delivery.has_been_in(shadow.home->importer(), fan.source,
+                                  shadow.rule->here_of(fan.publish.subject));
+}
+
 // A wish that came by way of an import: the message goes to the original, under its name there.
 // Apart, so that others do not pay for the room that a rewritten message needs.
 [[gnu::noinline]] bool offer_shadow(const FanOut& fan, const Subscription& subscription) {
@@ -120,9 +126,7 @@ bool offer_imported(const FanOut& fan, const Shadow& shadow, std::string_view su
     return false;
   }
   const Shadow& shadow = *subscription.shadow;
-  if (fan.source.path != nullptr &&
-      fan.delivery.has_been_in(shadow.home->importer(), fan.source,
-                               shadow.rule->here_of(fan.publish.subject))) {
+  if (leads_to_passed_place(fan, shadow)) {
     return false;
   }
   Subscription& original = *shadow.original;
@@ -364,7 +368,16 @@ bool take_detour(const FanOut& fan, const QueueMatch& detour) {
   return !has_other_way && take_detour(fan, detour);
 }
 
+// A group is served at a place that the message has passed. A detour from a server that does not
+// run its cluster's imports would only give the hub's other subscribers a second copy.
 [[gnu::noinline]] bool fall_back_to_detour(const FanOut& fan, const QueueMatch& direct) {
+  const auto is_passed = [&fan](const Subscription* way) {
+    return way->kind == SubscriptionKind::shadow && leads_to_passed_place(fan, *way->shadow);
+  };
+  if (fan.source.hub_copy == HubCopy::other && (std::ranges::any_of(direct.members, is_passed) ||
+                                                std::ranges::any_of(direct.imported, is_passed))) {
+    return false;
+  }
   const QueueMatch* const detour = find_queue(fan.wanted, detour_to(direct.name));
   return detour != nullptr && take_detour(fan, *detour);
 }

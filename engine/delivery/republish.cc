@@ -1,6 +1,7 @@
 // Delivery: a message that goes on under a new name, or shows another subject than it travels on.
 #include <algorithm>
 #include <iterator>
+#include <optional>
 
 #include "engine/accounts/account.h"
 #include "engine/accounts/account_imports.h"
@@ -9,6 +10,7 @@
 #include "engine/accounts/service_step.h"
 #include "engine/base/scratch_text.h"
 #include "engine/delivery.h"
+#include "engine/delivery/hub_groups.h"
 #include "engine/delivery/mapped_groups.h"
 #include "engine/delivery/stored_subject.h"
 #include "engine/delivery/traced_delivery.h"
@@ -37,24 +39,60 @@ bool repeats_own_import(const Options& options, const Account& account, const Me
   // A route also brings what another server of a leaf cluster has mapped for its hub.
   return source.origin != 0 && source.hub_copy == HubCopy::none && length_of(source.path) == 2 &&
          !is_import_reply(publish.reply) && account.imports() != nullptr &&
-         account.imports()->imports_from(source.path->before->id, publish.subject) &&
+         account.imports()->imported_from(source.path->before->id, publish.subject).has_value() &&
          !(source.kind == ConnectionKind::route && account.links().is_hub(source.origin));
 }
 
-bool has_only_groups_of_clients(const MatchResult& wanted) {
-  return wanted.fanout() == wanted.queues.size() &&
-         std::ranges::all_of(wanted.queues, is_group_of_clients);
+// Whether the hub has chosen a way to the group that cannot have led through the leaf `origin`.
+// `exported` is what the hub's own import starts from.
+bool has_taken_another_way(const MatchResult& exported, std::string_view queue,
+                           OriginNumber origin) {
+  const QueueMatch* const direct = find_queue(exported, without_detour(queue));
+  const QueueMatch* const detour = find_queue(exported, detour_to(queue));
+  const auto is_offered_by_leaf = [origin](const QueueMatch* ways) {
+    return ways != nullptr && std::ranges::contains(ways->remotes, origin, &Subscription::origin);
+  };
+  return (direct != nullptr || detour != nullptr) && !is_offered_by_leaf(direct) &&
+         !is_offered_by_leaf(detour);
+}
+
+MatchResult groups_of_clients(const MatchResult& wanted) {
+  MatchResult groups;
+  std::ranges::copy_if(wanted.queues, std::back_inserter(groups.queues), is_group_of_clients);
+  return groups;
 }
 
 [[gnu::noinline]] bool pass_on_to_groups(Delivery& delivery, Account& account,
                                          const MessageSource& source, const PublishCommand& publish,
                                          const MatchResult& wanted) {
+  return !source.queues.empty() &&
+         delivery.pass_on(account, source, publish, groups_of_clients(wanted));
+}
+
+// A copy that repeats the hub's import is only for the groups that may have no other. A leaf lists
+// further ones after a mapping or a service import, where it cannot know the hub's choice.
+// No value: `wanted` has no other receivers, so the caller goes on.
+[[gnu::noinline]] std::optional<bool> pass_on_repeated(Delivery& delivery, Account& account,
+                                                       const MessageSource& source,
+                                                       const PublishCommand& publish,
+                                                       const MatchResult& wanted) {
   if (source.queues.empty()) {
     return false;
   }
-  MatchResult groups;
-  std::ranges::copy_if(wanted.queues, std::back_inserter(groups.queues), is_group_of_clients);
-  return delivery.pass_on(account, source, publish, groups);
+  MatchResult groups = groups_of_clients(wanted);
+  const std::optional<ExportedSubject> start =
+      account.imports()->imported_from(source.path->before->id, publish.subject);
+  if (source.kind == ConnectionKind::leaf && start.has_value()) {
+    MatchResult exported;
+    start->exporter->index().match(start->subject, exported);
+    std::erase_if(groups.queues, [&](const QueueMatch& queue) {
+      return has_taken_another_way(exported, queue.name, source.origin);
+    });
+  }
+  if (groups.fanout() == wanted.fanout()) {
+    return std::nullopt;
+  }
+  return !groups.empty() && delivery.pass_on(account, source, publish, groups);
 }
 
 }  // namespace
@@ -143,10 +181,11 @@ bool Delivery::pass_on(Account& account, const MessageSource& source, const Publ
     if (is_circling(account, source, publish.subject)) {
       return false;
     }
-    if (repeats_own_import(*step_.options, account, source, publish) &&
-        !has_only_groups_of_clients(wanted)) {
-      // The hub may have chosen that leaf as its only way to a group.
-      return pass_on_to_groups(*this, account, source, publish, wanted);
+    if (repeats_own_import(*step_.options, account, source, publish)) {
+      if (const std::optional<bool> taken =
+              pass_on_repeated(*this, account, source, publish, wanted)) {
+        return *taken;
+      }
     }
   }
   if (is_timed_reply(publish.reply) && source.peer != nullptr &&

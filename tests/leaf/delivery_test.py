@@ -306,6 +306,47 @@ class Groups(SiteCase):
                 subscriber.sync().take()
                 self.count_copies(node.connect("A"), "t.x", [subscriber], copies)
 
+    def test_a_leaf_that_repeats_an_import_in_another_way_adds_no_copy_for_a_group(self):
+        self.need_rubus_hub()
+        hub = self.hub(top=self.A_TO_B).start()
+        renaming = accounts(A=exports("stream", "u.>") + ', mappings: {"t.>": "u.>"}',
+                            B=imports("stream", "A", "u.>", 'to: "t.>"'))
+        asking = accounts(A=imports("service", "B", "t.>"), B=exports("service", "t.>"))
+        worker = hub.connect("B").sub("t.x", "1", "crew").sync()
+        sites = (("shed", renaming, 1), ("house", renaming, 2), ("barn", asking, 1))
+        for name, top, count in sites:
+            for node in self.house(hub, top, "AB", count, name):
+                for account in "AB":
+                    wait_interest(hub.connect(account), node.connect(account))
+                    wait_interest(node.connect(account), hub.connect(account))
+            worker.sync().take()
+            self.count_copies(hub.connect("A"), "t.x", [worker], 1)
+
+    def test_a_group_at_the_start_of_a_cycle_adds_no_copy_for_a_subscriber_of_the_hub(self):
+        if not (is_rubus(leaf_case.HUB) and is_rubus(leaf_case.LEAF)):
+            self.skipTest("nats-server passes on no path")
+        # A message goes from A to B here, to C at the hub, and to A and B here.
+        renaming = 'imports: [{stream: {account: B, subject: "u.>"}, to: "t.>"}]'
+        hub = self.hub(top=accounts(A=imports("stream", "B", "t.>"), B=exports("stream", ">"),
+                                    C=renaming)).start()
+        from_c = '{stream: {account: C, subject: "t.>"}}'
+        house = self.house(hub, accounts(
+            A=f'imports: [{from_c}, {{service: {{account: B, subject: "u.>"}}, to: "t.>"}}]',
+            B=f'imports: [{from_c}], ' + exports("service", "u.>"),
+            C=exports("stream", "t.>")), "ABC", 2)
+        reader = hub.connect("B").sub("t.x").sync()
+        # One of the two is not the server that runs the imports.
+        workers = [node.connect("A").sub("t.x", "1", f"crew{number}").sync()
+                   for number, node in enumerate(house)]
+        publisher = house[0].connect("A")
+        for account in "ABCABC":
+            for node in house:
+                wait_interest(node.connect(account), hub.connect(account))
+                wait_interest(hub.connect(account), node.connect(account))
+        for subscriber in (*workers, reader):
+            subscriber.sync().take()
+            self.count_copies(publisher, "t.x", [subscriber], 1)
+
     def test_groups_of_one_name_behind_a_cluster_share_the_messages(self):
         self.need_rubus_hub()
         importer = imports("stream", "A", "t.>")

@@ -118,9 +118,7 @@ class NetworkWalk {
       if (is_strict_ && step.from_site.has_value()) {
         next.left.insert({*step.from_site, step.spot.account, sent_topic});
       }
-      // A service import also returns it for the hub's queue groups.
-      const bool lists_groups = rule.kind == Rule::Kind::service_import;
-      if (step.left.empty() && step.from_site == 0U && (is_strict_ || !lists_groups)) {
+      if (step.left.empty() && step.from_site == 0U) {
         next.at_hub = Spot{0, step.spot.account, sent_topic};
       }
       if (rule.kind == Rule::Kind::service_import) {
