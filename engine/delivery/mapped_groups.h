@@ -28,12 +28,17 @@ inline bool wants_subject(const QueueMatch& queue, std::string_view sent) {
          std::ranges::any_of(queue.imported, matches);
 }
 
-// Where a hub chooses no server, each one that has a member maps a copy of its own.
+// Where a hub chooses no server, each one that has a member maps a copy of its own. The hub itself
+// has not seen the new subject.
 inline bool is_served_elsewhere(const MessageSource& source, const QueueMatch& queue) {
-  const auto is_route_or_hub = [&source](const Subscription* each) {
-    return peer_kind_of(*each) == ConnectionKind::route || each->peer == source.peer;
+  const auto is_route = [](const Subscription* each) {
+    return peer_kind_of(*each) == ConnectionKind::route;
+  };
+  const auto is_route_or_hub = [&](const Subscription* each) {
+    return is_route(each) || each->peer == source.peer;
   };
   return source.hub_copy == HubCopy::each && queue.members.empty() && queue.imported.empty() &&
+         std::ranges::any_of(queue.remotes, is_route) &&
          std::ranges::all_of(queue.remotes, is_route_or_hub);
 }
 

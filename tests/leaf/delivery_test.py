@@ -347,6 +347,15 @@ class Groups(SiteCase):
             subscriber.sync().take()
             self.count_copies(publisher, "t.x", [subscriber], 1)
 
+    def test_a_mapped_message_reaches_a_group_of_the_hub_through_the_imports_of_two_leaves(self):
+        self.need_rubus_hub()
+        hub = self.hub(top=self.PLAIN).start()
+        worker = hub.connect("A").sub("t.x", "1", "crew").sync()
+        self.house(hub, self.B_TO_A, "AB", name="back")
+        self.house(hub, accounts(A=exports("stream", "t.>") + ', mappings: {"u.>": "t.>"}',
+                                 B=imports("stream", "A", "t.>")), "AB")
+        self.count_copies(hub.connect("A"), "u.x", [worker], 1)
+
     def test_groups_of_one_name_behind_a_cluster_share_the_messages(self):
         self.need_rubus_hub()
         importer = imports("stream", "A", "t.>")
