@@ -63,7 +63,10 @@ void Store::on(const DiskDone& answer, Events& events) {
     const std::size_t first_found = events.size();
     recovery_->on(done, events);
     reopen_memory_logs(events, first_found);
-    if (recovery_->is_done()) {
+    has_met_hole_ = recovery_->has_met_hole();
+    if (recovery_->is_done() && has_met_hole_ && settings_.synced_frames > 0) {
+      events.emplace_back(StoreFailed{"the volume returns zeros for writes that it had confirmed"});
+    } else if (recovery_->is_done()) {
       open();
     }
     return;
@@ -148,27 +151,6 @@ void Store::reopen_memory_logs(Events& events, std::size_t first) {
     } else {
       replicated_memory_logs_.try_emplace(found->log, blocks_, found->log)
           .first->second.note_vote(found->vote);
-    }
-  }
-}
-
-void Store::save_memory_vote(SaveVote vote) {
-  if (ledger_.find(vote.log.value) == nullptr) {
-    journal_.keep_together(2 * head_bytes);
-    Events none;
-    carry_out(OpenLog{vote.log, false}, {}, none);
-  }
-  vote.is_whole = false;  // the next process will not have the entries
-  scribe_.append_vote(vote);
-}
-
-void Store::save_missing_memory_votes() {
-  for (const auto& [id, log] : replicated_memory_logs_) {
-    const Log* const stored = ledger_.find(id.value);
-    if (stored == nullptr || stored->shared == nullptr ||
-        stored->shared->vote.term != log.vote().term ||
-        stored->shared->vote.vote != log.vote().vote) {
-      save_memory_vote(log.vote());
     }
   }
 }

@@ -94,9 +94,7 @@ class Store {
   bool is_ready() const { return is_ready_; }
   bool must_discard_unwritten() const { return is_ready_ && space_.must_discard_unwritten(); }
   std::uint64_t synced_frames() const { return journal_.durable_number(); }
-  bool lacks_synced_frames() const {
-    return recovery_ != nullptr && recovery_->survey().lacks_synced_frames();
-  }
+  bool has_met_hole() const { return has_met_hole_; }  // during recovery
   bool has_found_corrupt_part() const { return checkpoint_reader_.has_found_corruption(); }
   // Some entries wait for company on their way to the disk: not the moment to end the process.
   bool has_unwritten() const {
@@ -180,6 +178,7 @@ class Store {
   SuperblockPair superblocks_;
   SpaceManager space_;
   WriteThrottle throttle_;
+  bool has_met_hole_ = false;
   std::unique_ptr<Recovery> recovery_;  // null: done
   bool is_ready_ = false;
   bool is_backlog_high_ = false;

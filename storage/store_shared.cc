@@ -24,6 +24,27 @@ void Store::carry_out(const SaveVote& wish, const StoreWishes& /*all*/, Events& 
   scribe_.append_vote(wish);
 }
 
+void Store::save_memory_vote(SaveVote vote) {
+  if (ledger_.find(vote.log.value) == nullptr) {
+    journal_.keep_together(2 * head_bytes);
+    Events none;
+    carry_out(OpenLog{vote.log, false}, {}, none);
+  }
+  vote.is_whole = false;  // the next process will not have the entries
+  scribe_.append_vote(vote);
+}
+
+void Store::save_missing_memory_votes() {
+  for (const auto& [id, log] : replicated_memory_logs_) {
+    const Log* const stored = ledger_.find(id.value);
+    if (stored == nullptr || stored->shared == nullptr ||
+        stored->shared->vote.term != log.vote().term ||
+        stored->shared->vote.vote != log.vote().vote) {
+      save_memory_vote(log.vote());
+    }
+  }
+}
+
 // Behind the end there is nothing to say before the checkpoint comes.
 void Store::carry_out(const DropSuffix& wish, const StoreWishes& /*all*/, Events& /*events*/) {
   Log& log = shared_log_of(wish.log);

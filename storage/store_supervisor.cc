@@ -68,7 +68,7 @@ void StoreSupervisor::replace_store() {
   settings_.starts_full = std::exchange(has_lacked_space_, false);
   if (store_ != nullptr && store_->is_ready()) {
     settings_.verifies_deferred_parts = store_->has_found_corrupt_part();
-    settings_.synced_frames = store_->synced_frames();
+    settings_.synced_frames = store_->has_met_hole() ? 0 : store_->synced_frames();
     incomplete_since_ = Instant::never();
   }
   draining_ = std::exchange(store_, std::make_unique<Store>(blocks_, settings_));
@@ -244,7 +244,7 @@ void StoreSupervisor::close_if_failed(Events& events, std::size_t from) {
 }
 
 void StoreSupervisor::close(StoreFailed failure, Events& events) {
-  if (store_->lacks_synced_frames()) {
+  if (!store_->is_ready() && store_->has_met_hole() && settings_.synced_frames > 0) {
     wait_for_synced_frames();
     failure.fault = StoreFault::outage;
   }
@@ -270,14 +270,15 @@ void StoreSupervisor::close(StoreFailed failure, Events& events) {
   events.emplace_back(std::move(failure));
 }
 
-// A volume that returns from an outage can show zeros or an old size for its newest file, and
-// recovery would truncate the journal there.
+// A volume that returns from an outage can show zeros or an old size for its files. Recovery
+// would truncate the journal there, or take streams offline. Holes that a store has opened with do
+// not delay the next one.
 void StoreSupervisor::wait_for_synced_frames() {
   incomplete_since_ = std::min(incomplete_since_, now_);
   if (now_ - incomplete_since_ >= read_error_time) {
     settings_.synced_frames = 0;
     output_->logs.push_back({LogLevel::error,
-                             "JetStream continues without the last writes that its volume had "
+                             "JetStream continues without writes that its volume had "
                              "confirmed; messages that no other replica has are lost"});
   }
 }

@@ -90,7 +90,7 @@ class StoreSupervisor {
   bool was_read_error_ = false;    // of the previous failed recovery
   bool had_outage_ = false;        // since the process started
   Instant refused_since_ = Instant::never();
-  Instant incomplete_since_ = Instant::never();  // recovery finds fewer frames than were synced
+  Instant incomplete_since_ = Instant::never();  // recovery does not find all that was synced
   Instant ready_since_ = Instant::never();
   Instant retry_at_ = Instant::never();
   Duration delay_;

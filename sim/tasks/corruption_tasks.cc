@@ -92,8 +92,7 @@ void fail_reads(TaskWorld& world, DiskStatus status) {
 }
 
 // Reads succeed, but end early or return zeros.
-void spoil_reads(TaskWorld& world) {
-  const bool are_short = one_in(world, 3);
+void spoil_reads(TaskWorld& world, bool are_short) {
   for (Node& node : world.nodes()) {
     are_short ? node.disk(0).shorten_reads() : node.disk(0).zero_reads();
   }
@@ -101,7 +100,7 @@ void spoil_reads(TaskWorld& world) {
 
 void begin_read_errors(TaskWorld& world) {
   if (one_in(world, 2)) {
-    spoil_reads(world);
+    spoil_reads(world, one_in(world, 3));
   } else {
     fail_reads(world, one_in(world, 2) ? DiskStatus::failed : DiskStatus::not_found);
   }
@@ -124,12 +123,12 @@ void wait_for_unreadable_messages(TaskWorld& world) {
   consume(world, "C", 23, true);
 }
 
-// A volume that returns from an outage lists its files, but reads of them are wrong.
-void recover_from_wrong_reads(TaskWorld& world) {
+// A volume that returns from an outage lists its files, but reads of them end early.
+void recover_from_short_reads(TaskWorld& world) {
   world.create_stream("A");
   add_consumer(world, "C", R"("ack_policy":"explicit")");
   store_messages(world, "A.a", 20);
-  spoil_reads(world);
+  spoil_reads(world, true);
   for (Node& node : world.nodes()) {
     world.inject({FaultKind::crash, {node.number()}, {}, 1'000'000, 0});
   }
@@ -149,22 +148,26 @@ void hide_the_journal_from_the_fragile_payload(SimDisk& disk) {
   }
 }
 
-// A volume returns from an outage with zeros for its last flushes, which no superblock lists yet.
-void reopen_without_the_last_flushes(TaskWorld& world) {
+// A volume returns from an outage with zeros, perhaps only for flushes that no superblock lists.
+void reopen_with_zeros(TaskWorld& world) {
   world.create_stream("A");
   store_messages(world, "A.a", 1 + world.random().below(20));
   world.wait(seconds(12));
-  require(mentions(world.request("A.a", fragile_payload).payload(), R"("seq")"), "a publish fails");
+  const std::string payload(fragile_payload);
+  require(mentions(world.request("A.a", payload).payload(), R"("seq")"), "a publish fails");
   const std::uint64_t count = number_in(world.api("STREAM.INFO.A"), "messages");
+  const bool hides_only_the_end = one_in(world, 2);
   for (Node& node : world.nodes()) {
-    hide_the_journal_from_the_fragile_payload(node.disk(0));
-    node.disk(0).fail_next(DiskAction::write, DiskStatus::failed);
+    SimDisk& disk = node.disk(0);
+    hides_only_the_end ? hide_the_journal_from_the_fragile_payload(disk) : disk.zero_reads();
+    disk.fail_next(DiskAction::write, DiskStatus::failed);
   }
   world.send({"A.a", "", "", "this write fails"});
-  const bool is_lasting = world.nodes().size() == 1 && one_in(world, 4);
+  const bool is_lasting = hides_only_the_end && world.nodes().size() == 1 && one_in(world, 2);
   world.wait(seconds(is_lasting ? 620 : 2 + draw(world, 60)));
   if (is_lasting) {
-    require(mentions(world.monitor(world.nodes()[0], "/healthz"), "ok"), "the store stays closed");
+    world.create_stream("B");  // the store has opened
+    world.api("STREAM.DELETE.A");
     return;
   }
   fail_reads(world, DiskStatus::done);
@@ -174,7 +177,7 @@ void reopen_without_the_last_flushes(TaskWorld& world) {
   consume(world, "C", count, false);
 }
 
-// The zeros stay on every replica. The consumer waits once, and then passes them.
+// The zeros stay on every replica. The consumer waits at most once for each message.
 void skip_lasting_zeros(TaskWorld& world) {
   world.create_stream("A", R"(,"retention":"workqueue")");
   add_consumer(world, "C", R"("ack_policy":"explicit")");
@@ -185,7 +188,8 @@ void skip_lasting_zeros(TaskWorld& world) {
   }
   const Instant start = world.now();
   while (number_in(world.api("STREAM.INFO.A"), "messages") > 3) {
-    require(world.now() < start + seconds(900), "zeros stop a consumer for good");
+    require(world.now() < start + seconds(700) * static_cast<std::int64_t>(lost),
+            "zeros stop a consumer for good");
     world.ask("$JS.API.CONSUMER.MSG.NEXT.A.C", R"({"batch":1,"expires":4000000000})");
     world.wait(seconds(20));
   }
@@ -448,11 +452,11 @@ std::vector<Task> corruption_tasks() {
            .nodes = {1, 3},
            .has_random_faults = false},
           {.name = "copies/unreadable_at_start",
-           .play = recover_from_wrong_reads,
+           .play = recover_from_short_reads,
            .nodes = {1, 3},
            .has_random_faults = false},
           {.name = "copies/zeros_after_an_outage",
-           .play = reopen_without_the_last_flushes,
+           .play = reopen_with_zeros,
            .nodes = {1, 3},
            .has_random_faults = false},
           {.name = "copies/lasting_zeros",

@@ -9,6 +9,8 @@ namespace {
 
 constexpr Duration confirmation_time = seconds(600);
 
+}  // namespace
+
 // A hole can begin and end at any byte, but it is not shorter than a sector.
 bool has_hole(std::string_view records, Place place, std::uint64_t identity) {
   static constexpr std::array<char, 512> sector{};
@@ -24,8 +26,6 @@ bool has_hole(std::string_view records, Place place, std::uint64_t identity) {
   const std::string_view head = walk.is_broken() ? records.substr(at, head_bytes) : "";
   return head.starts_with('\0') || head.ends_with('\0');
 }
-
-}  // namespace
 
 bool ZeroReads::may_be_temporary(std::string_view records, Place place, std::uint64_t identity,
                                  Instant now) {

@@ -13,6 +13,9 @@
 
 namespace rubus {
 
+// True if a damaged one of the `records`, which were read from `place`, shows zeros.
+bool has_hole(std::string_view records, Place place, std::uint64_t identity);
+
 class ZeroReads {
  public:
   // `records` were read from `place`, and one of them is damaged. True if it may still be intact.

@@ -7,6 +7,7 @@
 #include "storage/journal/dropped_chunk.h"
 #include "storage/journal/flipped_bit.h"
 #include "storage/journal/trouble.h"
+#include "storage/journal/zero_reads.h"
 #include "storage/ledger/deferrable_parts.h"
 #include "storage/start/append_only_tail.h"
 
@@ -192,11 +193,6 @@ void Recovery::name_loss(const std::string& text) {
       (losses_.empty() ? "" : "; ") + text + ": it can only be restored from another replica";
 }
 
-std::string Recovery::damage() const {
-  const std::string& damage = survey_.damage();
-  return damage + (damage.empty() || losses_.empty() ? "" : "; ") + losses_;
-}
-
 // ---- checkpoints --------------------------------------------------------------------------------
 
 void Recovery::begin_load(std::vector<StoreEvent>& events) {
@@ -272,6 +268,7 @@ void Recovery::load(const DiskDone& done, std::vector<StoreEvent>& events) {
     const std::string_view record =
         done.bytes.view().substr(std::min(from, done.bytes.size()), size);
     if (record.size() < size || !(take_part(wanted, record) || take_repaired(wanted, record))) {
+      has_met_hole_ |= has_hole(record, wanted.part.place, scan_.identity());
       lose_state(wanted.log, trouble_at(segment_file(begin.segment), wanted.part.place.offset, size,
                                         "a part of its checkpoint is corrupt"));
     }
@@ -495,13 +492,14 @@ bool Recovery::has_more_frames() {
 }
 
 // Of a damaged frame the head may be gone, and the records be there.
-RecordWalk Recovery::walk_frame(const FrameView& view, Slice& bytes) const {
+RecordWalk Recovery::walk_frame(const FrameView& view, Slice& bytes) {
   bytes = scan_.frame();
   if (view.state == FrameState::whole) {
     return scan_.records(view);
   }
   Record head;
   Place place = scan_.frame_place();
+  has_met_hole_ |= has_hole(bytes.view(), place, scan_.identity());
   if (bytes.size() < head_bytes || !read_head(bytes.data(), head, place, scan_.identity())) {
     const std::size_t from = std::min<std::size_t>(head_bytes, bytes.size());
     bytes = bytes.part(from, bytes.size() - from);

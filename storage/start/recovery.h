@@ -36,7 +36,12 @@ class Recovery {
 
   bool is_done() const { return state_ == State::done; }
   const Survey& survey() const { return survey_; }
-  std::string damage() const;  // what is left as it is, or to other nodes
+  // What is left as it is, or to other nodes.
+  std::string damage() const {
+    const std::string& damage = survey_.damage();
+    return damage + (damage.empty() || losses_.empty() ? "" : "; ") + losses_;
+  }
+  bool has_met_hole() const { return has_met_hole_ || survey_.has_met_hole(); }
   std::vector<LostLog> take_lost();
   const FrameScan::Repairs& repairs() const { return repairs_; }
   bool is_repairing() const { return state_ == State::repairing; }
@@ -94,7 +99,7 @@ class Recovery {
   void begin_proving(std::vector<StoreEvent>& events);
   void read_entries(State state, std::vector<StoreEvent>& events);
   bool has_more_frames();
-  RecordWalk walk_frame(const FrameView& view, Slice& bytes) const;
+  RecordWalk walk_frame(const FrameView& view, Slice& bytes);
   void prove_frame(const FrameView& view);
   void end_proving(std::vector<StoreEvent>& events);
   static std::uint64_t last_proven(const Log& log);
@@ -124,6 +129,7 @@ class Recovery {
   std::uint64_t last_frame_ = 0;                    // its hash
   SortedMap<std::uint64_t, std::uint64_t> told_;    // up to this index, by log
   SortedMap<std::uint64_t, SequenceSet> unproven_;  // numbers that entries behind a gap brought
+  bool has_met_hole_ = false;
   std::string losses_;
   SortedMap<std::uint64_t, LostLog> lost_;  // logs of this node alone
   FrameScan::Repairs repairs_;

@@ -6,6 +6,7 @@
 
 #include "engine/base/checksum.h"
 #include "storage/journal/trouble.h"
+#include "storage/journal/zero_reads.h"
 #include "storage/start/append_only_tail.h"
 
 namespace rubus {
@@ -127,7 +128,7 @@ void Survey::on(const DiskDone& done) {
 void Survey::on_name(std::string_view bytes) {
   constexpr std::size_t made_ahead = 2;
   Record head;
-  is_blank_ = is_blank_ && is_zero(bytes);
+  is_blank_ = is_blank_ && (append_only_ ? bytes.empty() : is_zero(bytes));
   if (bytes.size() >= head_bytes && read_head(bytes.data(), head, {segment(), 0}, 0) &&
       head.kind == RecordKind::segment) {
     identity_ = head.log;
@@ -413,6 +414,10 @@ bool Survey::find_frame(std::string_view bytes) {
 
 void Survey::decide(const Evidence& evidence) {
   const RecoveryRow& row = judge(evidence);
+  if (row.verdict == Verdict::damage || row.verdict == Verdict::refuse) {
+    has_met_hole_ |= stopped_.state == FrameState::empty ||
+                     (has_head_of_frame() && has_hole(scan_.frame().view(), stop_, identity_));
+  }
   if (passes_over_ && row.verdict != Verdict::next_segment && has_head_of_frame()) {
     next_frame_ = stop_ + stopped_.size;  // promised or not: who only reads takes what there is
     salvage();
@@ -526,7 +531,7 @@ void Survey::go_on_behind_damage() {
 
 void Survey::end_journal() {
   if (end_.number < synced_frames_) {
-    lacks_synced_frames_ = true;
+    has_met_hole_ = true;
     refuse(trouble_at(segment_file(stop_.segment), stop_.offset, 0,
                       "lacks writes that the volume had confirmed"));
     return;

@@ -37,9 +37,10 @@ class Survey {
   void on(const DiskDone& done);
 
   bool is_done() const { return state_ == State::done; }
-  const std::string& refusal() const { return refusal_; }            // why the store does not start
-  const std::string& damage() const { return damage_; }              // what is left as it is
-  bool lacks_synced_frames() const { return lacks_synced_frames_; }  // that is the refusal
+  const std::string& refusal() const { return refusal_; }  // why the store does not start
+  const std::string& damage() const { return damage_; }    // what is left as it is
+  // Frames that were once durable are zeros, or missing at the end.
+  bool has_met_hole() const { return has_met_hole_; }
   // The first of them are listed, of the others only that there are more.
   void name_damage(Place place, std::uint64_t bytes, std::string_view what);
   const JournalEnd& end() const { return end_; }
@@ -128,7 +129,7 @@ class Survey {
   std::vector<std::uint32_t> footer_reads_;  // parallel to segments_; 0: not fixed yet
   std::size_t at_ = 0;                       // in segments_
   std::uint64_t synced_frames_ = 0;
-  bool lacks_synced_frames_ = false;
+  bool has_met_hole_ = false;
   bool is_blank_ = true;  // no segment that was looked at for a name has anything in it
   std::uint64_t identity_ = 0;
   std::uint64_t known_number_ = 0;
