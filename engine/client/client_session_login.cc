@@ -3,6 +3,7 @@
 #include "engine/base/text_number.h"
 #include "engine/client/client_session.h"
 #include "engine/client/server_info.h"
+#include "engine/login/connect_line.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/text/address_text.h"
 #include "engine/text/quoted.h"
@@ -175,7 +176,8 @@ std::int64_t ClientSession::max_subscriptions() const {
 
 void ClientSession::apply_limits() {
   const Limits& limits = context_.step.options->limits;
-  parser_.limits.max_control_line = limits.max_control_line;
+  parser_.limits.max_control_line =
+      account_ == nullptr ? max_connect_line(*context_.step.options) : limits.max_control_line;
   parser_.limits.max_payload = max_payload();
   parser_.limits.headers = headers_;
   wire_.write_deadline = context_.step.options->limits.write_deadline;

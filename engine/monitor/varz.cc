@@ -4,6 +4,7 @@
 #include <array>
 
 #include "engine/base/text_number.h"
+#include "engine/login/connect_line.h"
 #include "engine/monitor/jetstream_stats.h"
 #include "engine/monitor/jwt_fields.h"
 #include "engine/monitor/snapshot.h"
@@ -169,7 +170,7 @@ void write_limits(JsonWriter& json, const MonitorFacts& facts) {
   json.number("https_port", std::uint64_t{monitor.https_port});
   json.literal("auth_timeout", seconds_text(options.authorization.timeout));
   json.number("max_control_line", limits.max_control_line);
-  json.number("max_connect_line", limits.max_control_line);
+  json.number("max_connect_line", max_connect_line(options));
   json.number("max_payload", limits.max_payload);
   json.number("max_pending", limits.max_pending);
   write_listeners(json, options);

@@ -170,6 +170,13 @@ class Configured(CalloutCase):
                 self.answer(lambda r: "")
             self.assertEqual(without_connect.line(), VIOLATION)
 
+    def test_only_the_connect_may_be_as_long_as_a_large_token(self):
+        self.begin()
+        client = self.admit(connect={"auth_token": "t" * 60_000})
+        client.send(f"SUB {'s' * 5000} 1\r\n")
+        for refused in (client, self.apply({"auth_token": "t" * 66_000})):
+            self.assertEqual(refused.next(), "-ERR 'maximum control line exceeded'")
+
     def test_the_name_of_an_auth_user_is_worth_nothing_beside_a_token(self):
         self.server, _ = self.start_with(f"""authorization {{ token: t, timeout: 0.2
             auth_callout {{ issuer: {self.account.public}, auth_users: [auth] }} }}""")
