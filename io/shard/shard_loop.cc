@@ -83,12 +83,13 @@ void ShardLoop::run_once() {
     has_begun_ = true;
     turn();
   }
-  if (!has_work() && ready_.empty()) {
+  if (!has_work() && ready_.empty() && !tls_.has_hellos()) {
     wait_for_work();
   } else {
     collect_until(Instant());
   }
   reader_.read_ready(must_report());
+  tls_.answer_hellos();
   siblings_.serve();
   if (has_work() || batch_.is_full() || now_monotonic() >= wake_at_) {
     turn();

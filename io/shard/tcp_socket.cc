@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -103,6 +104,16 @@ Transfer TcpSocket::receive(char* place, std::size_t bytes_max) {
 bool TcpSocket::has_unread_bytes() const {
   int bytes = 0;
   return ::ioctl(descriptor_, FIONREAD, &bytes) == 0 && bytes > 0;
+}
+
+bool TcpSocket::is_next_byte(char byte) const {
+  char next = 0;
+  return ::recv(descriptor_, &next, 1, MSG_PEEK) == 1 && next == byte;
+}
+
+bool TcpSocket::has_peer_ended() const {
+  pollfd self{descriptor_, POLLRDHUP, 0};
+  return ::poll(&self, 1, 0) > 0;
 }
 
 Transfer TcpSocket::send(std::span<const iovec> pieces) {

@@ -74,6 +74,9 @@ class TcpSocket final : Poller::Watcher {
 
   Transfer receive(char* place, std::size_t bytes_max);
   bool has_unread_bytes() const;
+  bool is_next_byte(char byte) const;
+  // The peer sends nothing after the bytes that are still unread.
+  bool has_peer_ended() const;
   Transfer send(std::span<const iovec> pieces);
   // Call once `kind` is set, before the first transfer.
   void bound_buffers(SocketAllowance& allowance);

@@ -166,6 +166,38 @@ bool TlsLayer::begin_accepted(TcpSocket& socket, std::string_view first_bytes) {
 }
 
 void TlsLayer::receive(TcpSocket& socket) {
+  if (socket.tls == nullptr && socket.kind == ConnectionKind::client &&
+      socket.is_next_byte(handshake_record)) {
+    hellos_.push_back(socket.connection());
+  } else {
+    read(socket);
+  }
+}
+
+// Each answer costs a signature. A few per turn leave time for the logins that follow, and for all
+// other traffic. The newest go first: when clients reconnect faster than the CPU can sign, the
+// oldest would time out during their login, and nobody would get in.
+void TlsLayer::answer_hellos() {
+  constexpr int answers_max = 4;
+  const auto find_open = [this](ConnectionId connection) {
+    TcpSocket* const socket = sockets_.find(connection);
+    return socket == nullptr || socket->is_closed() || socket->state.closing ? nullptr : socket;
+  };
+  while (!hellos_.empty() && find_open(hellos_.front()) == nullptr) {
+    hellos_.pop_front();
+  }
+  for (int answers = 0; answers < answers_max && !hellos_.empty(); hellos_.pop_back()) {
+    TcpSocket* const socket = find_open(hellos_.back());
+    if (socket != nullptr && socket->tls == nullptr && socket->has_peer_ended()) {
+      sockets_.close(*socket, CloseCause::peer_closed);
+    } else if (socket != nullptr) {
+      read(*socket);
+      ++answers;
+    }
+  }
+}
+
+void TlsLayer::read(TcpSocket& socket) {
   Block* const block = batch_.take_block(plaintext_block_bytes);
   const Transfer transfer = socket.receive(block->bytes(), ciphertext_bytes_max);
   if (transfer.status != TransferStatus::done) {

@@ -8,6 +8,7 @@
 //                     └──────► plain               (any other first byte)
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -33,8 +34,12 @@ class TlsLayer {
   std::shared_ptr<const TlsContext> context_for_dial(const DialPeer& peer) const;
 
   void start(TcpSocket& socket, TlsStart when);
-  // One read of a socket whose phase is neither `plain` nor `clear_first`.
+  // One read of a socket whose phase is neither `plain` nor `clear_first`. A client's first
+  // handshake message waits for answer_hellos().
   void receive(TcpSocket& socket);
+  // Call in each turn of the loop, which must not sleep while has_hellos().
+  void answer_hellos();
+  bool has_hellos() const { return !hellos_.empty(); }
   // Call after each handshake, which may have begun before a reload. True if it closed the socket.
   bool close_if_unpinned(TcpSocket& socket);
 
@@ -44,6 +49,7 @@ class TlsLayer {
   std::shared_ptr<const TlsContext> default_context();
   void begin_dialed(TcpSocket& socket);
   bool begin_accepted(TcpSocket& socket, std::string_view first_bytes);
+  void read(TcpSocket& socket);
   void decrypt(TcpSocket& socket, std::string_view ciphertext);
   void refuse(TcpSocket& socket, const std::string& problem);
 
@@ -53,6 +59,7 @@ class TlsLayer {
   SocketWriter& writer_;
   const std::function<void(const LogLine&)>& log_;
   TlsContexts contexts_;
+  std::deque<ConnectionId> hellos_;  // oldest first
   std::shared_ptr<const TlsContext> default_context_;
 };
 

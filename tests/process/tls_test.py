@@ -240,6 +240,28 @@ class Tls(ProcessCase):
         self.assertTrue(silent.is_closed())
         self.assert_serves(busy)
 
+    def test_of_many_waiting_handshakes_only_the_abandoned_ones_get_no_answer(self):
+        if "rubus" not in os.path.basename(process_case.BINARY):
+            self.skipTest("nats-server answers them too")
+        server, _ = self.start_with(self.block(", timeout: 60"))
+        hello = ssl.MemoryBIO()
+        with self.assertRaises(ssl.SSLWantReadError):
+            self.context().wrap_bio(ssl.MemoryBIO(), hello, False, "localhost").do_handshake()
+        hello = hello.read()
+        clients = [self.open(server) for _ in range(40)]
+        for client in clients:
+            self.info(client)
+        server.signal(signal.SIGSTOP)
+        for client in clients:
+            client.send(hello)
+        for client in clients[::2]:
+            client.socket.shutdown(socket.SHUT_WR)
+        server.signal(signal.SIGCONT)
+        for client in clients[::2]:
+            self.assertEqual(read_to_end(client.socket), b"")
+        for client in clients[1::2]:
+            self.assertEqual(client.socket.recv(1), hello[:1])
+
     def test_garbage_instead_of_a_handshake_harms_nobody(self):
         server, _ = self.start_with(self.block())
         good = self.open(server)
