@@ -20,6 +20,12 @@ class MaintenanceRetry {
       due_at_ = now + delay_;
     }
   }
+  // Wrong bytes may be a volume's brief zeros. These retries end after about two hours.
+  void on_damage(Instant now) {
+    if (delay_ < delay_max || now > retried_at_ + delay_max) {
+      on_error(now);
+    }
+  }
   bool take_due(Instant now) {
     if (now < due_at_) {
       return false;

@@ -92,6 +92,9 @@ void Store::on(const DiskDone& answer, Events& events) {
     if (is_erasure) {
       cleaner_.look_again();
     }
+    if (done.status != DiskStatus::done) {
+      maintenance_retry_.on_error(now_);
+    }
   } else if (!scribe_.on(done) && !reader_.on(done, now_, ledger_, events) &&
              !entry_reader_.on(done, ledger_, events)) {
     // Or it was a removal, of which nothing depends.
@@ -309,7 +312,7 @@ void Store::finish_step(Instant now, std::vector<DiskOp>& disk) {
       cleaner_.finish_step(now, space_.pressure());
     }
     if (eraser_.take_has_skipped() || cleaner_.take_has_skipped()) {
-      maintenance_retry_.on_error(now);
+      maintenance_retry_.on_damage(now);
     }
     if (space_.is_full()) {
       journal_.hurry();  // space returns only after checkpoints and copies are durable

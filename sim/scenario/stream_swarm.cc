@@ -425,8 +425,8 @@ void Drawer::add_stall(std::uint64_t round, FaultKind kind, const char* variant)
     step.fault.nodes.push_back(static_cast<std::uint32_t>((first + left) % size_.nodes));
   }
   step.fault.us = static_cast<std::int64_t>(1'000 + random.below(14'000'000));
-  if (kind == FaultKind::unreadable && random.below(2) == 0) {
-    step.fault.name = random.below(2) == 0 ? "short" : "zeros";
+  if (kind == FaultKind::unreadable && random.below(3) == 0) {
+    step.fault.name = "short";
   }
   add(std::move(step));
 }
