@@ -69,7 +69,6 @@ void StoreSupervisor::replace_store() {
   if (store_ != nullptr && store_->is_ready()) {
     settings_.verifies_deferred_parts = store_->has_found_corrupt_part();
     settings_.synced_frames = store_->has_met_hole() ? 0 : store_->synced_frames();
-    incomplete_since_ = Instant::never();
   }
   draining_ = std::exchange(store_, std::make_unique<Store>(blocks_, settings_));
   if (draining_ != nullptr) {
@@ -247,6 +246,11 @@ void StoreSupervisor::close(StoreFailed failure, Events& events) {
   if (!store_->is_ready() && store_->has_met_hole() && settings_.synced_frames > 0) {
     wait_for_synced_frames();
     failure.fault = StoreFault::outage;
+  } else {
+    incomplete_since_ = Instant::never();
+  }
+  if (store_->is_ready()) {
+    follows_io_error_ = failure.fault != StoreFault::damaged || has_write_error_ || has_read_error_;
   }
   if (failure.fault != StoreFault::damaged) {
     refused_since_ = Instant::never();
@@ -293,7 +297,7 @@ bool StoreSupervisor::is_damage_confirmed() {
     refused_since_ = now_;
   }
   refused_since_ = std::min(refused_since_, now_);
-  if (has_read_error_) {
+  if (has_read_error_ || (follows_io_error_ && settings_.synced_frames > 0)) {
     return now_ - refused_since_ >= read_error_time;
   }
   return !had_outage_ || now_ - refused_since_ >= wrong_content_time;

@@ -88,6 +88,7 @@ class StoreSupervisor {
   bool has_read_error_ = false;    // likewise
   bool has_lacked_space_ = false;  // likewise
   bool was_read_error_ = false;    // of the previous failed recovery
+  bool follows_io_error_ = false;  // one has closed the last open store
   bool had_outage_ = false;        // since the process started
   Instant refused_since_ = Instant::never();
   Instant incomplete_since_ = Instant::never();  // recovery does not find all that was synced

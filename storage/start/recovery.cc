@@ -69,10 +69,10 @@ void Recovery::take(const DiskDone& done, std::vector<StoreEvent>& events) {
   }
 }
 
-void Recovery::fail(const std::string& text, std::vector<StoreEvent>& events) {
+void Recovery::fail(const std::string& text, std::vector<StoreEvent>& events, StoreFault fault) {
   state_ = State::failed;
   const std::string damage = this->damage();
-  events.push_back(StoreFailed{damage.empty() ? text : damage + ". As a result, " + text});
+  events.push_back(StoreFailed{damage.empty() ? text : damage + ". As a result, " + text, fault});
 }
 
 // ---- what there is ------------------------------------------------------------------------------
@@ -107,8 +107,7 @@ void Recovery::on_superblock(const DiskDone& done, std::vector<StoreEvent>& even
 void Recovery::begin_survey(std::vector<StoreEvent>& events) {
   if (known_.version > format_version) {
     fail("the store was written by a newer version of the server: run that version or a later one",
-         events);
-    std::get<StoreFailed>(events.back()).fault = StoreFault::newer_format;
+         events, StoreFault::newer_format);
     return;
   }
   std::vector<Superblock::Range> required = known_.segments;
@@ -480,7 +479,7 @@ void Recovery::tell(std::vector<StoreEvent>& events) {
   if (state_ == State::proving) {
     end_proving(events);
   } else {
-    end_telling();
+    end_telling(events);
   }
 }
 
@@ -509,8 +508,11 @@ RecordWalk Recovery::walk_frame(const FrameView& view, Slice& bytes) {
 }
 
 // What is damaged or missing leaves a gap, which shows here or with the next entry.
-void Recovery::end_telling() {
+void Recovery::end_telling(std::vector<StoreEvent>& events) {
   for (const auto& [id, log] : ledger_.logs()) {
+    if (told_[id] != last_proven(log) && log.shared != nullptr && !settings_.passes_over_damage) {
+      return fail("two reads of the journal returned different bytes", events, StoreFault::outage);
+    }
     if (told_[id] != last_proven(log)) {
       lost_.emplace(id, LostLog{{id},
                                 "entry " + number_text(told_[id] + 1) +

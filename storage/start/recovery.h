@@ -107,9 +107,10 @@ class Recovery {
   void tell(std::vector<StoreEvent>& events);
   void tell_frame(const FrameView& view, std::vector<StoreEvent>& events);
   static bool note_shared(SharedLog& shared, const RecordWalk& walk, bool is_next);
-  void end_telling();
+  void end_telling(std::vector<StoreEvent>& events);
   void repair();
-  void fail(const std::string& text, std::vector<StoreEvent>& events);
+  void fail(const std::string& text, std::vector<StoreEvent>& events,
+            StoreFault fault = StoreFault::damaged);
 
   const StoreSettings& settings_;
   DiskRequests& disk_;

@@ -267,6 +267,16 @@ TEST_F(Outage, a_dead_mount_fails_liveness_on_an_idle_server) {
   EXPECT_TRUE(has(stage.document("/healthz", "js-server-only=true"), "lost its store directory"));
 }
 
+TEST_F(Outage, a_segment_that_is_missing_after_an_outage_counts_as_damage_after_ten_minutes) {
+  begin_outage();
+  disk().lose_file({DiskFileKind::segment, 1});
+  disk().set_outage(false);
+  wait(590);
+  EXPECT_TRUE(has(stage.document("/healthz", ""), "JetStream storage is unavailable"));
+  wait(20);
+  EXPECT_TRUE(has(stage.document("/healthz", ""), "JetStream has stopped"));
+}
+
 TEST_F(Outage, a_directory_that_comes_back_empty_is_not_taken_for_a_new_store) {
   begin_outage();
   const SimDisk complete = disk();
