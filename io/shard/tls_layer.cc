@@ -167,7 +167,8 @@ bool TlsLayer::begin_accepted(TcpSocket& socket, std::string_view first_bytes) {
 
 void TlsLayer::receive(TcpSocket& socket) {
   if (socket.tls == nullptr && socket.kind == ConnectionKind::client &&
-      socket.is_next_byte(handshake_record)) {
+      contexts_.client != nullptr && socket.is_next_byte(handshake_record)) {
+    begin_accepted(socket, {&handshake_record, 1});  // at once, or the engine may send a plain INFO
     hellos_.push_back(socket.connection());
   } else {
     read(socket);
@@ -179,16 +180,18 @@ void TlsLayer::receive(TcpSocket& socket) {
 // oldest would time out during their login, and nobody would get in.
 void TlsLayer::answer_hellos() {
   constexpr int answers_max = 4;
-  const auto find_open = [this](ConnectionId connection) {
+  const auto find_waiting = [this](ConnectionId connection) {
     TcpSocket* const socket = sockets_.find(connection);
-    return socket == nullptr || socket->is_closed() || socket->state.closing ? nullptr : socket;
+    const bool waits = socket != nullptr && !socket->is_closed() && !socket->state.closing &&
+                       socket->state.phase == TlsPhase::handshaking;
+    return waits ? socket : nullptr;
   };
-  while (!hellos_.empty() && find_open(hellos_.front()) == nullptr) {
+  while (!hellos_.empty() && find_waiting(hellos_.front()) == nullptr) {
     hellos_.pop_front();
   }
   for (int answers = 0; answers < answers_max && !hellos_.empty(); hellos_.pop_back()) {
-    TcpSocket* const socket = find_open(hellos_.back());
-    if (socket != nullptr && socket->tls == nullptr && socket->has_peer_ended()) {
+    TcpSocket* const socket = find_waiting(hellos_.back());
+    if (socket != nullptr && socket->has_peer_ended()) {
       sockets_.close(*socket, CloseCause::peer_closed);
     } else if (socket != nullptr) {
       read(*socket);

@@ -55,6 +55,12 @@ class Tls(ProcessCase):
     def info(self, client):
         return json.loads(client.line().removeprefix("INFO "))
 
+    def client_hello(self):
+        hello = ssl.MemoryBIO()
+        with self.assertRaises(ssl.SSLWantReadError):
+            self.context().wrap_bio(ssl.MemoryBIO(), hello, False, "localhost").do_handshake()
+        return hello.read()
+
     def assert_serves(self, client):
         client.send(HELLO)
         self.assertEqual(client.line_but_ping(), "PONG")
@@ -244,10 +250,7 @@ class Tls(ProcessCase):
         if "rubus" not in os.path.basename(process_case.BINARY):
             self.skipTest("nats-server answers them too")
         server, _ = self.start_with(self.block(", timeout: 60"))
-        hello = ssl.MemoryBIO()
-        with self.assertRaises(ssl.SSLWantReadError):
-            self.context().wrap_bio(ssl.MemoryBIO(), hello, False, "localhost").do_handshake()
-        hello = hello.read()
+        hello = self.client_hello()
         clients = [self.open(server) for _ in range(40)]
         for client in clients:
             self.info(client)
@@ -261,6 +264,16 @@ class Tls(ProcessCase):
             self.assertEqual(read_to_end(client.socket), b"")
         for client in clients[1::2]:
             self.assertEqual(client.socket.recv(1), hello[:1])
+
+    def test_a_waiting_handshake_gets_no_info_in_clear(self):
+        server, _ = self.start_with(self.block(", timeout: 60, handshake_first: auto"))
+        hello = self.client_hello()
+        server.signal(signal.SIGSTOP)
+        clients = [self.open(server) for _ in range(100)]
+        for client in clients:
+            client.send(hello)
+        server.signal(signal.SIGCONT)
+        self.assertEqual({client.socket.recv(1) for client in clients}, {hello[:1]})
 
     def test_garbage_instead_of_a_handshake_harms_nobody(self):
         server, _ = self.start_with(self.block())
