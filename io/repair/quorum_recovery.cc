@@ -70,6 +70,7 @@ void QuorumRecovery::read(const LogFound& found) {
   const GroupId group = stored_group(found);
   if (found.log == cluster_identity_log) {
     cluster_id_ = found.vote.vote;
+    origin_term_ = std::max(origin_term_, found.vote.term);
   } else if (group != GroupId()) {
     groups_[found.log] = group;
     replicas_[group] = {found.log, std::max<std::uint64_t>(found.vote.term, 1), found.checkpoint,
@@ -137,7 +138,7 @@ std::string QuorumRecovery::write(const BlockingDisk& disk) const {
   settings.append_only = true;  // safe on every file system
   StoreWriter writer(blocks_, settings, disk);
   writer.submit(OpenLog{cluster_identity_log, false}, 0);
-  writer.submit(SaveVote{cluster_identity_log, 1, cluster_id_}, 0);
+  writer.submit(SaveVote{cluster_identity_log, origin_term_, cluster_id_}, 0);
   for (const std::vector<StoreWish>& rewrite : rewrites_) {
     writer.submit_atomically(rewrite);
   }

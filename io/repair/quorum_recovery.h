@@ -55,6 +55,7 @@ class QuorumRecovery {
   const bool has_lost_end_;
   MemberId self_;
   std::uint64_t cluster_id_ = 0;
+  std::uint64_t origin_term_ = 1;  // see ClusterIdentity
   Catalogue catalogue_;
   std::map<LogId, GroupId> groups_;
   std::map<GroupId, Replica> replicas_;
