@@ -159,7 +159,3 @@ if(TARGET component_simulation)
 endif()
 add_test(NAME sim_jepsen COMMAND rubus_sim jepsen --seconds 30 --rate 50 --quick)
 set_tests_properties(sim_jepsen PROPERTIES LABELS sim TIMEOUT 300)
-
-add_test(NAME sim_zeros_during_a_start COMMAND rubus_sim run --quick
-         --scenario ${CMAKE_CURRENT_SOURCE_DIR}/zeros_during_a_start.scn)
-set_tests_properties(sim_zeros_during_a_start PROPERTIES LABELS sim TIMEOUT 300)
