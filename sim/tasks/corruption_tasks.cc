@@ -151,8 +151,8 @@ void hide_the_journal_from_the_fragile_payload(SimDisk& disk) {
 // A volume returns from an outage with zeros, perhaps only for flushes that no superblock lists.
 void reopen_with_zeros(TaskWorld& world) {
   world.create_stream("A");
-  store_messages(world, "A.a", 1 + world.random().below(20));
   world.wait(seconds(12));
+  store_messages(world, "A.a", 1 + world.random().below(20));  // the first gets a superblock
   const std::string payload(fragile_payload);
   require(mentions(world.request("A.a", payload).payload(), R"("seq")"), "a publish fails");
   const std::uint64_t count = number_in(world.api("STREAM.INFO.A"), "messages");

@@ -269,6 +269,7 @@ TEST_F(Outage, a_dead_mount_fails_liveness_on_an_idle_server) {
 
 TEST_F(Outage, a_segment_that_is_missing_after_an_outage_counts_as_damage_after_ten_minutes) {
   wait(15);  // until a superblock lists it
+  stage.send("PONG\r\n");
   begin_outage();
   disk().lose_file({DiskFileKind::segment, 1});
   disk().set_outage(false);
