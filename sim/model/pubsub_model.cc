@@ -99,7 +99,9 @@ void PubsubModel::on_opened(Serial serial, std::uint32_t client, Instant now) {
   session.expected[serial].push_back(info);
   std::size_t open = 0;
   for (const auto& [number, other] : sessions_) {
-    open += other.is_open ? 1 : 0;
+    // The model does not know at which byte of a malformed operation the server closes.
+    const bool has_freed_its_slot = other.may_close && is_cut_now(number) && !is_cut_now(serial);
+    open += other.is_open && !has_freed_its_slot ? 1 : 0;
   }
   ModelSession& added = sessions_[serial] = std::move(session);
   if (scenario_.knobs.max_connections <= static_cast<std::int64_t>(open)) {
