@@ -260,6 +260,10 @@ void StoreSupervisor::close(StoreFailed failure, Events& events) {
   if (failure.fault == StoreFault::outage || failure.fault == StoreFault::mount_lost) {
     had_outage_ = true;
     back_off();
+    if (failure.text.ends_with(restore_advice)) {  // a restart would end the wait for the volume
+      failure.text.resize(failure.text.size() - restore_advice.size());
+      failure.text += "The volume may still return this data";
+    }
   } else {
     // Files that were wrong at the first start stay untouched, so an operator can restore them.
     retry_at_ = had_outage_ ? now_ + damaged_delay : Instant::never();

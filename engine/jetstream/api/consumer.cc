@@ -124,9 +124,10 @@ std::optional<ApiError> check_identity(const ApiCall& call, const StreamHost& ho
           notes.find(std::string(ancestor_note).append(expected)).sequence) {
     return refusal(restored_origin_mark, shared);
   }
-  return refusal(copied_earlier_mark,
-                 find_copied_earlier(header_value(call.headers, earlier_origins_header), notes,
-                                     actual, host.stream().last_sequence()));
+  const std::string_view earlier = header_value(call.headers, earlier_origins_header);
+  const std::uint64_t own = find_copied_from(earlier, actual);
+  const std::uint64_t kept = own <= host.stream().last_sequence() ? own : host.inherited_sequence();
+  return refusal(copied_earlier_mark, std::max(kept, find_copied_earlier(earlier, notes)));
 }
 
 // Answers once the consumer knows how many messages are pending.

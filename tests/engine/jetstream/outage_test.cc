@@ -275,6 +275,7 @@ TEST_F(Outage, a_segment_that_is_missing_after_an_outage_counts_as_damage_after_
   disk().set_outage(false);
   wait(590);
   EXPECT_TRUE(has(stage.document("/healthz", ""), "JetStream storage is unavailable"));
+  EXPECT_FALSE(has(stage.document("/healthz", ""), "rubus repair"));
   wait(20);
   EXPECT_TRUE(has(stage.document("/healthz", ""), "JetStream has stopped"));
 }

@@ -78,17 +78,19 @@ std::string with_earlier_origin(std::string_view earlier, const SourcePosition& 
   return text;
 }
 
-std::uint64_t find_copied_earlier(std::string_view earlier, const SourcePositions& notes,
-                                  std::string_view identity, std::uint64_t last_sequence) {
+std::uint64_t find_copied_earlier(std::string_view earlier, const SourcePositions& notes) {
   std::uint64_t copied = 0;
   for (const SourcePosition& each : read_earlier_origins(earlier)) {
-    if (each.identity == identity && each.sequence <= last_sequence) {
-      copied = std::max(copied, each.sequence);
-    }
     const std::uint64_t shared = notes.find(std::string(ancestor_note) + each.identity).sequence;
     copied = std::max(copied, std::min(each.sequence, shared));
   }
   return copied;
+}
+
+std::uint64_t find_copied_from(std::string_view earlier, std::string_view identity) {
+  const auto origins = read_earlier_origins(earlier);
+  const auto found = std::ranges::find(origins, identity, &SourcePosition::identity);
+  return found == origins.end() ? 0 : found->sequence;
 }
 
 std::string stream_identity_text(WallTime created) { return short_hash(go_time_text(created)); }

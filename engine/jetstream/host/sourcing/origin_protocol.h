@@ -31,10 +31,10 @@ std::string with_earlier_origin(std::string_view earlier, const SourcePosition& 
 // In that refusal, before a sequence: the source has copied the origin's messages up to there from
 // one of those.
 inline constexpr std::string_view copied_earlier_mark = ", copied up to sequence ";
-// That sequence, from the notes of the origin and its own end; 0 if it is none of them and was
-// restored from none.
-std::uint64_t find_copied_earlier(std::string_view earlier, const SourcePositions& notes,
-                                  std::string_view identity, std::uint64_t last_sequence);
+// That sequence, from the notes of the origin; 0 if it was restored from none of them.
+std::uint64_t find_copied_earlier(std::string_view earlier, const SourcePositions& notes);
+// How far the source has copied an origin with this identity before; 0 if it has not.
+std::uint64_t find_copied_from(std::string_view earlier, std::string_view identity);
 // Safe to put into a header.
 bool is_valid_identity(std::string_view identity);
 
