@@ -13,7 +13,8 @@ add_library(rubus_store STATIC
   ledger/contents.cc ledger/entry_index.cc ledger/ledger.cc ledger/ledger_shared.cc
   ledger/message_index.cc ledger/part_index.cc ledger/record.cc ledger/segment_table.cc
   space/compaction_policy.cc space/reserve_files.cc space/space_manager.cc
-  start/append_only_tail.cc start/recovery.cc start/superblock.cc start/survey.cc)
+  start/append_only_tail.cc start/load_dropped_chunk.cc start/recovery.cc start/superblock.cc
+  start/survey.cc)
 target_link_libraries(rubus_store PUBLIC rubus_base PRIVATE rubus_compression)
 
 # DurableShard: engine and store as the one object that both shells drive.

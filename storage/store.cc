@@ -63,10 +63,8 @@ void Store::on(const DiskDone& answer, Events& events) {
     const std::size_t first_found = events.size();
     recovery_->on(done, events);
     reopen_memory_logs(events, first_found);
-    has_met_hole_ = recovery_->has_met_hole();
-    if (recovery_->is_done() && has_met_hole_ && settings_.synced_frames > 0) {
-      events.emplace_back(StoreFailed{"the volume returns zeros for writes that it had confirmed"});
-    } else if (recovery_->is_done()) {
+    has_met_hole_ = recovery_->holes().has_new();
+    if (recovery_->is_done()) {
       open();
     }
     return;
@@ -127,7 +125,7 @@ void Store::open() {
   journal_.note_name({ledger_.newest_log()});
   scribe_.open();
   superblocks_.open(recovery_->generation(), recovery_->has_superblock(0),
-                    recovery_->has_superblock(1));
+                    recovery_->has_superblock(1), recovery_->holes().last_segment());
   known_segments_ = survey.end().segments;
   damage_ = recovery_->damage();
   lost_ = recovery_->take_lost();

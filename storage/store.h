@@ -94,7 +94,7 @@ class Store {
   bool is_ready() const { return is_ready_; }
   bool must_discard_unwritten() const { return is_ready_ && space_.must_discard_unwritten(); }
   std::uint64_t synced_frames() const { return journal_.durable_number(); }
-  bool has_met_hole() const { return has_met_hole_; }  // during recovery
+  bool has_met_hole() const { return has_met_hole_; }  // a new one, during recovery
   bool has_found_corrupt_part() const { return checkpoint_reader_.has_found_corruption(); }
   // Some entries wait for company on their way to the disk: not the moment to end the process.
   bool has_unwritten() const {

@@ -8,6 +8,7 @@
 
 #include "engine/base/ensure.h"
 #include "storage/journal/trouble.h"
+#include "storage/journal/zero_reads.h"
 
 namespace rubus {
 
@@ -25,7 +26,6 @@ constexpr Duration mount_check_interval = seconds(10);
 constexpr Duration damaged_delay = seconds(30);
 // A network file system that is coming back can accept writes before it serves every old file.
 constexpr Duration wrong_content_time = seconds(5);
-constexpr Duration read_error_time = seconds(600);
 
 template <class Variant>
 bool is_for_memory_log(const Store& store, const Variant& any) {
@@ -68,8 +68,10 @@ void StoreSupervisor::replace_store() {
   settings_.starts_full = std::exchange(has_lacked_space_, false);
   if (store_ != nullptr && store_->is_ready()) {
     settings_.verifies_deferred_parts = store_->has_found_corrupt_part();
-    settings_.synced_frames = store_->has_met_hole() ? 0 : store_->synced_frames();
+    settings_.synced_frames = store_->synced_frames();
   }
+  settings_.waits_for_holes = (settings_.append_only || settings_.synced_frames > 0) &&
+                              !(symptom_ == Symptom::hole && has_waited_for_volume());
   draining_ = std::exchange(store_, std::make_unique<Store>(blocks_, settings_));
   if (draining_ != nullptr) {
     store_->take_memory_logs(*draining_);
@@ -173,7 +175,12 @@ void StoreSupervisor::on_store_answer(const DiskDone& done, Events& events) {
   store_->on(done, events);
   if (ready_since_ == Instant::never() && store_->is_ready()) {
     ready_since_ = now_;
-    refused_since_ = Instant::never();
+    symptom_ = Symptom::none;
+    if (store_->has_met_hole() && (settings_.append_only || settings_.synced_frames > 0)) {
+      output_->logs.push_back({LogLevel::error,
+                               "JetStream continues without data that its volume has not returned "
+                               "for ten minutes; messages that no other replica has are lost"});
+    }
     expects_files_ = true;
     mount_check_at_ = now_ + mount_check_interval;
   }
@@ -243,17 +250,11 @@ void StoreSupervisor::close_if_failed(Events& events, std::size_t from) {
 }
 
 void StoreSupervisor::close(StoreFailed failure, Events& events) {
-  if (!store_->is_ready() && store_->has_met_hole() && settings_.synced_frames > 0) {
-    wait_for_synced_frames();
-    failure.fault = StoreFault::outage;
-  } else {
-    incomplete_since_ = Instant::never();
-  }
   if (store_->is_ready()) {
     follows_io_error_ = failure.fault != StoreFault::damaged || has_write_error_ || has_read_error_;
   }
   if (failure.fault != StoreFault::damaged) {
-    refused_since_ = Instant::never();
+    symptom_ = Symptom::none;
   } else if (!is_damage_confirmed()) {
     failure.fault = StoreFault::outage;
   }
@@ -278,34 +279,26 @@ void StoreSupervisor::close(StoreFailed failure, Events& events) {
   events.emplace_back(std::move(failure));
 }
 
-// A volume that returns from an outage can show zeros or an old size for its files. Recovery
-// would truncate the journal there, or take streams offline. Holes that a store has opened with do
-// not delay the next one.
-void StoreSupervisor::wait_for_synced_frames() {
-  incomplete_since_ = std::min(incomplete_since_, now_);
-  if (now_ - incomplete_since_ >= read_error_time) {
-    settings_.synced_frames = 0;
-    output_->logs.push_back({LogLevel::error,
-                             "JetStream continues without writes that its volume had "
-                             "confirmed; messages that no other replica has are lost"});
+// Only recovery on working storage can establish that the files themselves are wrong, and only if
+// it keeps finding the same symptom.
+bool StoreSupervisor::is_damage_confirmed() {
+  const Symptom symptom = store_->is_ready() || has_write_error_ ? Symptom::none
+                          : has_read_error_                      ? Symptom::read_error
+                          : store_->has_met_hole()               ? Symptom::hole
+                                                                 : Symptom::wrong_content;
+  if (std::exchange(symptom_, symptom) != symptom) {
+    symptom_since_ = now_;
   }
+  if (symptom == Symptom::none || (symptom == Symptom::hole && settings_.waits_for_holes)) {
+    return false;  // after the wait, one more recovery accepts the hole
+  }
+  if (symptom == Symptom::read_error || (follows_io_error_ && settings_.synced_frames > 0)) {
+    return has_waited_for_volume();
+  }
+  return !had_outage_ || now_ - symptom_since_ >= wrong_content_time;
 }
 
-// Only recovery on working storage can establish that the files themselves are wrong.
-bool StoreSupervisor::is_damage_confirmed() {
-  if (store_->is_ready() || has_write_error_) {
-    refused_since_ = Instant::never();
-    return false;
-  }
-  if (std::exchange(was_read_error_, has_read_error_) != has_read_error_) {
-    refused_since_ = now_;
-  }
-  refused_since_ = std::min(refused_since_, now_);
-  if (has_read_error_ || (follows_io_error_ && settings_.synced_frames > 0)) {
-    return now_ - refused_since_ >= read_error_time;
-  }
-  return !had_outage_ || now_ - refused_since_ >= wrong_content_time;
-}
+bool StoreSupervisor::has_waited_for_volume() const { return now_ - symptom_since_ >= volume_wait; }
 
 void StoreSupervisor::back_off() {
   const bool was_stable = ready_since_ != Instant::never() && now_ - ready_since_ >= stable_time;

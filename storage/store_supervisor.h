@@ -46,6 +46,7 @@ class StoreSupervisor {
 
  private:
   enum class State : std::uint8_t { created, running, closed, probing, quarantining };
+  enum class Symptom : std::uint8_t { none, read_error, hole, wrong_content };  // of recovery
 
   void replace_store();
   void start_store();
@@ -58,7 +59,7 @@ class StoreSupervisor {
   void close_if_failed(Events& events, std::size_t from);
   void close(StoreFailed failure, Events& events);
   bool is_damage_confirmed();
-  void wait_for_synced_frames();
+  bool has_waited_for_volume() const;
   void back_off();
   void submit_control(DiskAction action);
 
@@ -87,11 +88,10 @@ class StoreSupervisor {
   bool has_write_error_ = false;   // in the latest answer
   bool has_read_error_ = false;    // likewise
   bool has_lacked_space_ = false;  // likewise
-  bool was_read_error_ = false;    // of the previous failed recovery
   bool follows_io_error_ = false;  // one has closed the last open store
   bool had_outage_ = false;        // since the process started
-  Instant refused_since_ = Instant::never();
-  Instant incomplete_since_ = Instant::never();  // recovery does not find all that was synced
+  Symptom symptom_ = Symptom::none;
+  Instant symptom_since_;
   Instant ready_since_ = Instant::never();
   Instant retry_at_ = Instant::never();
   Duration delay_;

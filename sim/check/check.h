@@ -42,6 +42,7 @@ struct ShardStep {
   std::optional<std::uint64_t> digest;  // if it was asked for at this step
   const StepCost* cost = nullptr;       // set in a metered run
   const DurableShard* shard = nullptr;  // after the step
+  std::uint64_t wrong_reads = 0;        // that its disk has ended early or filled with zeros so far
 
   const Wire* wire_of(ConnectionId id) const {
     return id.slot < wires.size() ? wires[id.slot] : nullptr;

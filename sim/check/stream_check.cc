@@ -160,6 +160,9 @@ void StreamCheck::follow_queues(const ShardStep& step) {
 
 // No file is damaged here, so there is nothing to complain of but a disk that returns errors.
 void StreamCheck::read_logs(const ShardStep& step) {
+  if (std::exchange(wrong_reads_, step.wrong_reads) < step.wrong_reads) {
+    read_failed_at_ = step.batch.now;
+  }
   for (const Input& input : step.batch.inputs) {
     const auto* const done = std::get_if<DiskDone>(&input);
     if (done != nullptr && done->status != DiskStatus::done && reads_.contains(done->ticket)) {

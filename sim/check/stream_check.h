@@ -80,8 +80,9 @@ class StreamCheck : public Check {
   std::map<std::string, std::pair<std::string, std::string>> makes_;  // of consumers, likewise
   std::vector<Overheard::Operation> early_;  // requests that wait until it serves
   std::set<DiskTicket> reads_;               // that the disk has not finished
-  std::optional<Instant> read_failed_at_;    // in this process
-  Duration clock_offset_;                    // of the wall clock from the monotonic one
+  std::uint64_t wrong_reads_ = 0;
+  std::optional<Instant> read_failed_at_;  // in this process
+  Duration clock_offset_;                  // of the wall clock from the monotonic one
   bool is_serving_ = false;
   bool is_refusing_ = false;  // after an outage, requests no longer wait for the store
   bool has_served_ = false;

@@ -118,7 +118,7 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
     shorten(op.file, op.size);
     sync(found->second);
   } else if (op.action == DiskAction::reload) {
-    reload(found->second);
+    reload(op.file);
   } else {
     return write(asked);
   }
@@ -149,6 +149,7 @@ std::string SimDisk::read_with_faults(const DiskOp& op) {
     bytes.resize(std::min(size, from - std::min(from, op.offset)));
     bytes.resize(size);
   }
+  wrong_reads_ += is_damaged_ && bytes != read(op.file, op.offset, op.size) ? 1U : 0U;
   return bytes;
 }
 
@@ -202,12 +203,27 @@ std::uint64_t SimDisk::chunks_of_next() const {
 }
 
 // The pages that are still unsynced after a sync are those of a failed one.
-void SimDisk::reload(File& file) {
+void SimDisk::reload(DiskFile name) {
+  File& file = files_.at(name);
   sync(file);
+  std::map<std::uint64_t, std::string> written;
   for (auto& [number, before] : std::exchange(file.unsynced, {})) {
-    file.pages[number] = std::move(before);
+    written[number] = std::exchange(file.pages[number], std::move(before));
   }
   file.forgotten.clear();
+  end_at_first_loss(name, written);
+}
+
+void SimDisk::end_at_first_loss(DiskFile name,
+                                const std::map<std::uint64_t, std::string>& written) {
+  for (const auto& [number, page] : written) {
+    const std::string kept = read(name, number * page_bytes, page_bytes);
+    const auto lost = std::ranges::mismatch(kept, page).in1;
+    if (has_exact_sizes_ && lost != kept.end()) {
+      shorten(name, number * page_bytes + static_cast<std::uint64_t>(lost - kept.begin()));
+      return;
+    }
+  }
 }
 
 void SimDisk::sync(File& file) {
@@ -402,8 +418,10 @@ void SimDisk::lose_power() {
   end_process();
   const std::uint64_t unit = random_.below(2) == 0 ? sector_bytes : page_bytes;
   for (auto& [name, file] : files_) {
+    std::map<std::uint64_t, std::string> written;
     for (const auto& [number, before] : file.unsynced) {
       std::string& page = file.pages.at(number);
+      written[number] = page;
       for (std::uint64_t at = 0; at < page_bytes; at += unit) {
         if (random_.below(2) == 0) {
           page.replace(at, unit, before, at, unit);
@@ -416,6 +434,7 @@ void SimDisk::lose_power() {
     if (synced < file.size && random_.below(2) == 0) {
       shorten(name, synced + random_.below(file.size - synced));
     }
+    end_at_first_loss(name, written);
   }
 }
 

@@ -44,6 +44,8 @@ class SimDisk {
   // as flash without power-loss protection can. Only writes after all earlier data are affected.
   void tear_whole_units(std::uint64_t bytes) { torn_unit_ = bytes; }
   void set_chunked(bool is_chunked) { is_chunked_ = is_chunked; }
+  // A file that loses an unsynced write ends there, instead of keeping zeros in its place.
+  void set_exact_sizes(bool are_exact) { has_exact_sizes_ = are_exact; }
   // The length of the chunk list that the oldest waiting operation sends; 0 unless chunked.
   std::uint64_t chunks_of_next() const;
   std::uint64_t longest_chunk_list() const { return longest_chunk_list_; }  // of any flush so far
@@ -77,6 +79,7 @@ class SimDisk {
   // From the first call on, removed files count against the quota until the next, as on SeaweedFS.
   void vacuum() { garbage_bytes_ = 0; }
   std::uint64_t written_bytes() const { return written_bytes_; }
+  std::uint64_t wrong_reads() const { return wrong_reads_; }  // short, or with zeros
   // Reads that would bring this text end so, while all else works. `done` ends the fault.
   void fail_reads(DiskStatus status, std::string_view text = {}) {
     read_status_ = status;
@@ -150,7 +153,8 @@ class SimDisk {
   DiskStatus write(const Asked& asked);
   std::string read_with_faults(const DiskOp& op);
   void add_chunk(File& file, const Asked& asked);
-  static void reload(File& file);
+  void reload(DiskFile name);
+  void end_at_first_loss(DiskFile name, const std::map<std::uint64_t, std::string>& written);
   Asked take_next();
   std::uint64_t used_bytes() const;
   std::uint64_t quota_bytes() const { return used_bytes() + garbage_bytes_.value_or(0); }
@@ -172,6 +176,7 @@ class SimDisk {
   std::uint64_t quarantined_bytes_ = 0;
   std::uint64_t torn_unit_ = 0;
   bool is_chunked_ = false;
+  bool has_exact_sizes_ = false;
   std::uint64_t longest_chunk_list_ = 0;
   std::uint64_t overlapping_writes_ = 0;
   std::uint64_t synced_writes_ = 0;
@@ -185,6 +190,7 @@ class SimDisk {
   DiskStatus read_status_ = DiskStatus::done;
   std::string unreadable_text_;
   bool are_reads_short_ = false;
+  std::uint64_t wrong_reads_ = 0;
   std::uint64_t hole_bytes_ = 0;
   std::uint64_t hole_shift_ = 0;
   std::optional<std::pair<DiskFile, std::uint64_t>> zeros_from_;

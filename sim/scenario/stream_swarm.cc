@@ -427,6 +427,9 @@ void Drawer::add_stall(std::uint64_t round, FaultKind kind, const char* variant)
   step.fault.us = static_cast<std::int64_t>(1'000 + random.below(14'000'000));
   if (kind == FaultKind::unreadable && random.below(3) == 0) {
     step.fault.name = "short";
+  } else if (kind == FaultKind::unreadable && scenario_.knobs.append_only != 0 &&
+             random.below(3) > 0) {
+    step.fault.name = "zeros";  // the in-place journal is for local disks
   }
   add(std::move(step));
 }

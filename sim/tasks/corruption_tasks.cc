@@ -123,15 +123,19 @@ void wait_for_unreadable_messages(TaskWorld& world) {
   consume(world, "C", 23, true);
 }
 
+void crash_all(TaskWorld& world) {
+  for (Node& node : world.nodes()) {
+    world.inject({FaultKind::crash, {node.number()}, {}, 1'000'000, 0});
+  }
+}
+
 // A volume that returns from an outage lists its files, but reads of them end early.
 void recover_from_short_reads(TaskWorld& world) {
   world.create_stream("A");
   add_consumer(world, "C", R"("ack_policy":"explicit")");
   store_messages(world, "A.a", 20);
   spoil_reads(world, true);
-  for (Node& node : world.nodes()) {
-    world.inject({FaultKind::crash, {node.number()}, {}, 1'000'000, 0});
-  }
+  crash_all(world);
   world.wait(seconds(2 + draw(world, 20)));
   fail_reads(world, DiskStatus::done);
   world.end_faults();
@@ -148,14 +152,58 @@ void hide_the_journal_from_the_fragile_payload(SimDisk& disk) {
   }
 }
 
-// A volume returns from an outage with zeros, perhaps only for flushes that no superblock lists.
-void reopen_with_zeros(TaskWorld& world) {
+// No superblock lists the last flushes yet. Returns the number of messages.
+std::uint64_t store_an_unlisted_message(TaskWorld& world) {
   world.create_stream("A");
   world.wait(seconds(12));
   store_messages(world, "A.a", 1 + world.random().below(20));  // the first gets a superblock
   const std::string payload(fragile_payload);
   require(mentions(world.request("A.a", payload).payload(), R"("seq")"), "a publish fails");
-  const std::uint64_t count = number_in(world.api("STREAM.INFO.A"), "messages");
+  return number_in(world.api("STREAM.INFO.A"), "messages");
+}
+
+void use_network_volumes(Scenario& scenario) { scenario.knobs.append_only = 1; }
+
+// After a power cut the servers start before their volumes can serve all data.
+void start_among_zeros(TaskWorld& world) {
+  const std::uint64_t count = store_an_unlisted_message(world);
+  crash_all(world);
+  const bool hides_only_the_end = one_in(world, 2);
+  for (Node& node : world.nodes()) {
+    SimDisk& disk = node.disk(0);
+    hides_only_the_end ? hide_the_journal_from_the_fragile_payload(disk) : disk.zero_reads();
+  }
+  world.wait(seconds(2 + draw(world, one_in(world, 4) ? 590 : 60)));
+  fail_reads(world, DiskStatus::done);
+  world.end_faults();
+  add_consumer(world, "C", R"("ack_policy":"none")");
+  require(number_in(world.api("STREAM.INFO.A"), "messages") == count, "a start loses messages");
+  consume(world, "C", count, false);
+}
+
+// A hole that stays, among the frames or at their end, delays only the first start.
+void start_with_a_lasting_hole(TaskWorld& world) {
+  world.create_stream("A");
+  const std::string payload = std::string(fragile_payload).append(2000, 'x');
+  require(mentions(world.request("A.a", payload).payload(), R"("seq")"), "a publish fails");
+  store_messages(world, "A.a", world.random().below(3));
+  crash_all(world);
+  corrupt_fragile_messages(world.nodes().front(), std::string(1024, '\0'));
+  world.wait(seconds(590));
+  require(mentions(world.monitor(world.nodes().front(), "/healthz"), "the volume returns zeros"),
+          "a start does not wait for a hole");
+  world.wait(seconds(20));
+  for (const char* const name : {"B", "C", "D"}) {
+    world.create_stream(name);
+    crash_all(world);
+    world.wait(seconds(2));
+  }
+  world.api("STREAM.DELETE.A");
+}
+
+// A volume returns from an outage with zeros, perhaps only for flushes that no superblock lists.
+void reopen_with_zeros(TaskWorld& world) {
+  const std::uint64_t count = store_an_unlisted_message(world);
   const bool hides_only_the_end = one_in(world, 2);
   for (Node& node : world.nodes()) {
     SimDisk& disk = node.disk(0);
@@ -459,6 +507,16 @@ std::vector<Task> corruption_tasks() {
            .play = reopen_with_zeros,
            .nodes = {1, 3},
            .has_random_faults = false},
+          {.name = "copies/zeros_at_start",
+           .play = start_among_zeros,
+           .nodes = {1, 3},
+           .has_random_faults = false,
+           .configure = use_network_volumes},
+          {.name = "copies/lasting_hole_at_start",
+           .play = start_with_a_lasting_hole,
+           .nodes = {1},
+           .has_random_faults = false,
+           .configure = use_network_volumes},
           {.name = "copies/lasting_zeros",
            .play = skip_lasting_zeros,
            .nodes = {1, 3},

@@ -50,6 +50,7 @@ void Node::lose_files() {
     const std::uint64_t made = 1000 * std::uint64_t{number_} + ++disks_made_;
     directory.disk = std::make_unique<SimDisk>(stage_.scenario.seed + 1'000'000 * made);
     directory.disk->set_chunked(stage_.scenario.knobs.append_only != 0);
+    directory.disk->set_exact_sizes(stage_.scenario.knobs.append_only != 0);
   }
 }
 

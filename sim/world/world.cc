@@ -196,8 +196,10 @@ void World::on_step(Node& node, std::uint32_t shard, const ShardStep& step) {
   if (stage_.trace.is_on) {
     tell_of(node, shard, step);
   }
+  ShardStep with_disk = step;
+  with_disk.wrong_reads = node.disk(shard).wrong_reads();
   for (Check* check : stage_.checks) {
-    check->on_step(node.number(), step);
+    check->on_step(node.number(), with_disk);
   }
   check_corruption_reports(node.disk(shard), step);
   errands_.run(node, shard, step.output);

@@ -28,9 +28,8 @@ struct StoreSettings {
   // A start reports so many bytes of deferrable parts, and only lists those of further logs.
   std::uint64_t eager_index_bytes = ~std::uint64_t{0};
   bool starts_full = false;  // the last store ran out of space, whatever the file system reports
-  // An earlier store of this process has synced so many frames. Unless that is 0, recovery fails
-  // if it finds fewer, or a hole.
-  std::uint64_t synced_frames = 0;
+  std::uint64_t synced_frames = 0;       // by an earlier store of this process
+  bool waits_for_holes = false;          // recovery fails at a new one; see Holes
   bool verifies_deferred_parts = false;  // a start reads them all the same, to find corruption
   std::uint64_t compaction_work = ~std::uint64_t{0};    // per step; see WorkBudget
   std::uint64_t backlog_bytes_max = ~std::uint64_t{0};  // see BacklogChanged

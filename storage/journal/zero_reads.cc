@@ -7,13 +7,12 @@ namespace rubus {
 
 namespace {
 
-constexpr Duration confirmation_time = seconds(600);
+constexpr std::array<char, 512> sector{};
 
 }  // namespace
 
 // A hole can begin and end at any byte, but it is not shorter than a sector.
 bool has_hole(std::string_view records, Place place, std::uint64_t identity) {
-  static constexpr std::array<char, 512> sector{};
   RecordWalk walk(records, place, identity);
   while (walk.next()) {
     if (!walk.is_body_whole() && !walk.is_body_erased() &&
@@ -27,6 +26,10 @@ bool has_hole(std::string_view records, Place place, std::uint64_t identity) {
   return head.starts_with('\0') || head.ends_with('\0');
 }
 
+bool has_zero_header(std::string_view bytes) {
+  return bytes.contains(std::string_view(sector.data(), head_bytes));
+}
+
 bool ZeroReads::may_be_temporary(std::string_view records, Place place, std::uint64_t identity,
                                  Instant now) {
   if (!has_hole(records, place, identity)) {
@@ -34,10 +37,10 @@ bool ZeroReads::may_be_temporary(std::string_view records, Place place, std::uin
   }
   // Nobody knows what a segment held while no reader asked for it.
   absl::erase_if(segments_,
-                 [now](const auto& each) { return now - each.second.seen_at > confirmation_time; });
+                 [now](const auto& each) { return now - each.second.seen_at > volume_wait; });
   Zeros& zeros = segments_.try_emplace(place.segment, Zeros{place, now, now}).first->second;
   zeros.seen_at = now;
-  return now - zeros.since < confirmation_time;
+  return now - zeros.since < volume_wait;
 }
 
 void ZeroReads::on_read(std::string_view records, Place place, std::uint64_t identity) {

@@ -13,8 +13,14 @@
 
 namespace rubus {
 
+// A volume that withholds data for so long has lost it.
+inline constexpr Duration volume_wait = seconds(600);
+
 // True if a damaged one of the `records`, which were read from `place`, shows zeros.
 bool has_hole(std::string_view records, Place place, std::uint64_t identity);
+
+// True if `bytes` hold a run of zeros that is as long as a record header.
+bool has_zero_header(std::string_view bytes);
 
 class ZeroReads {
  public:

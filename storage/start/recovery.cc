@@ -4,12 +4,11 @@
 #include <utility>
 
 #include "engine/base/text_number.h"
-#include "storage/journal/dropped_chunk.h"
 #include "storage/journal/flipped_bit.h"
 #include "storage/journal/trouble.h"
-#include "storage/journal/zero_reads.h"
 #include "storage/ledger/deferrable_parts.h"
 #include "storage/start/append_only_tail.h"
+#include "storage/start/load_dropped_chunk.h"
 
 namespace rubus {
 
@@ -67,12 +66,15 @@ void Recovery::take(const DiskDone& done, std::vector<StoreEvent>& events) {
     case State::failed:
       break;
   }
+  if (state_ != State::failed && holes_.must_wait()) {
+    fail({}, events);
+  }
 }
 
 void Recovery::fail(const std::string& text, std::vector<StoreEvent>& events, StoreFault fault) {
   state_ = State::failed;
-  const std::string damage = this->damage();
-  events.push_back(StoreFailed{damage.empty() ? text : damage + ". As a result, " + text, fault});
+  const std::string cause = damage().empty() ? "" : damage() + ". As a result, ";
+  events.push_back(StoreFailed{holes_.must_wait() ? holes_.describe() : cause + text, fault});
 }
 
 // ---- what there is ------------------------------------------------------------------------------
@@ -129,6 +131,7 @@ void Recovery::begin_survey(std::vector<StoreEvent>& events) {
     known_.identity = settings_.identity;
   }
   state_ = State::surveying;
+  holes_.start(known_, settings_);
   survey_.start(std::exchange(segments_, {}), known_, settings_);
   end_survey(events);
 }
@@ -267,7 +270,7 @@ void Recovery::load(const DiskDone& done, std::vector<StoreEvent>& events) {
     const std::string_view record =
         done.bytes.view().substr(std::min(from, done.bytes.size()), size);
     if (record.size() < size || !(take_part(wanted, record) || take_repaired(wanted, record))) {
-      has_met_hole_ |= has_hole(record, wanted.part.place, scan_.identity());
+      holes_.examine(record, wanted.part.place, scan_.identity());
       lose_state(wanted.log, trouble_at(segment_file(begin.segment), wanted.part.place.offset, size,
                                         "a part of its checkpoint is corrupt"));
     }
@@ -309,34 +312,7 @@ bool Recovery::take_part(const WantedPart& wanted, std::string_view record) {
     return true;
   }
   Log* const log = ledger_.find(wanted.log);
-  return log != nullptr && take_dropped(*log, wanted, walk.body());
-}
-
-// Without numbers that were used again since. That this is saved matters when others are.
-bool Recovery::take_dropped(Log& log, const WantedPart& wanted, std::string_view body) {
-  if (log.shared == nullptr) {
-    return read_dropped_chunk(body, wanted.key, log.dropped);
-  }
-  SequenceSet said;
-  if (!read_dropped_chunk(body, wanted.key, said)) {
-    return false;
-  }
-  const std::uint64_t count = said.count();
-  for (const SharedLog::Freed& freed : log.shared->found_freed) {
-    if (wanted.part.place < freed.before) {
-      said.remove(freed.first, freed.last);
-    }
-  }
-  log.shared->has_stale_chunks = log.shared->has_stale_chunks || said.count() != count;
-  const std::uint64_t base = wanted.key << dropped_chunk_bits;
-  log.dropped.add_chunk(base, said.chunk_at(base));
-  log.unsaved.remove_chunk(base, said.chunk_at(base));
-  said.remove(base, base + SequenceChunk::size - 1);
-  for (const auto& [first, last] : said.ranges()) {
-    log.dropped.add(first, last);
-    log.unsaved.remove(first, last);
-  }
-  return true;
+  return log != nullptr && load_dropped_chunk(*log, wanted.key, wanted.part.place, walk.body());
 }
 
 // ---- entries ------------------------------------------------------------------------------------
@@ -498,7 +474,7 @@ RecordWalk Recovery::walk_frame(const FrameView& view, Slice& bytes) {
   }
   Record head;
   Place place = scan_.frame_place();
-  has_met_hole_ |= has_hole(bytes.view(), place, scan_.identity());
+  holes_.examine(bytes.view(), place, scan_.identity());
   if (bytes.size() < head_bytes || !read_head(bytes.data(), head, place, scan_.identity())) {
     const std::size_t from = std::min<std::size_t>(head_bytes, bytes.size());
     bytes = bytes.part(from, bytes.size() - from);

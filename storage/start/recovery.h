@@ -28,7 +28,7 @@ class Recovery {
       : settings_(settings),
         disk_(disk),
         ledger_(ledger),
-        survey_(pool, disk, ledger, piece_bytes_of(settings)),
+        survey_(pool, disk, ledger, holes_, piece_bytes_of(settings)),
         scan_(pool, disk, piece_bytes_of(settings), &ledger.segments()) {}
 
   void start() { disk_.list(); }
@@ -41,7 +41,7 @@ class Recovery {
     const std::string& damage = survey_.damage();
     return damage + (damage.empty() || losses_.empty() ? "" : "; ") + losses_;
   }
-  bool has_met_hole() const { return has_met_hole_ || survey_.has_met_hole(); }
+  const Holes& holes() const { return holes_; }
   std::vector<LostLog> take_lost();
   const FrameScan::Repairs& repairs() const { return repairs_; }
   bool is_repairing() const { return state_ == State::repairing; }
@@ -91,7 +91,6 @@ class Recovery {
   void ask_for_parts();
   bool take_part(const WantedPart& wanted, std::string_view record);
   bool take_repaired(const WantedPart& wanted, std::string_view record);
-  static bool take_dropped(Log& log, const WantedPart& wanted, std::string_view body);
   void load(const DiskDone& done, std::vector<StoreEvent>& events);
   void lose_state(std::uint64_t id, const std::string& why);
   void name_loss(const std::string& text);
@@ -120,6 +119,7 @@ class Recovery {
   std::array<bool, 2> has_superblock_{};
   std::size_t superblocks_asked_ = 0;
   Superblock known_;
+  Holes holes_;
   Survey survey_;
   std::vector<WantedPart> wanted_;  // by place
   std::size_t at_ = 0;              // in wanted_
@@ -130,7 +130,6 @@ class Recovery {
   std::uint64_t last_frame_ = 0;                    // its hash
   SortedMap<std::uint64_t, std::uint64_t> told_;    // up to this index, by log
   SortedMap<std::uint64_t, SequenceSet> unproven_;  // numbers that entries behind a gap brought
-  bool has_met_hole_ = false;
   std::string losses_;
   SortedMap<std::uint64_t, LostLog> lost_;  // logs of this node alone
   FrameScan::Repairs repairs_;

@@ -22,6 +22,30 @@ bool is_gone(const SegmentUse& use, const Journal& journal) {
   return use.unused_since.segment != 0 && journal.durable_end() >= use.unused_since;
 }
 
+std::string write_extension(const Superblock& superblock) {
+  if (!superblock.is_append_only && superblock.hole_segment == 0) {
+    return {};
+  }
+  Record head;
+  head.kind = RecordKind::superblock;
+  head.term = superblock.is_append_only ? 1 : 0;
+  head.index = superblock.generation;
+  head.sequence = superblock.hole_segment;
+  std::string bytes(head_bytes, '\0');
+  write_head(bytes.data(), head, {}, superblock.identity);
+  return bytes;
+}
+
+// A superblock that was overwritten in place can be followed by the extension of an older one.
+void read_extension(std::string_view bytes, Superblock& superblock) {
+  Record head;
+  if (bytes.size() >= head_bytes && read_head(bytes.data(), head, {}, superblock.identity) &&
+      head.kind == RecordKind::superblock && head.index == superblock.generation) {
+    superblock.is_append_only = head.term == 1;
+    superblock.hole_segment = static_cast<std::uint32_t>(head.sequence);
+  }
+}
+
 }  // namespace
 
 std::string Superblock::write() const {
@@ -45,7 +69,7 @@ std::string Superblock::write() const {
   head.check = hash_of(body);
   std::string bytes(head_bytes, '\0');
   write_head(bytes.data(), head, {}, 0);
-  return bytes + body;
+  return bytes + body + write_extension(*this);
 }
 
 bool Superblock::read(std::string_view bytes) {
@@ -62,6 +86,7 @@ bool Superblock::read(std::string_view bytes) {
   version = head.term;
   identity = head.log;
   number = head.sequence;
+  read_extension(bytes.substr(head_bytes + body.size()), *this);
   PackReader reader(body);
   newest_log = reader.number();
   for (std::uint64_t before = 0; !reader.failed() && !reader.is_done();) {
@@ -77,7 +102,9 @@ bool Superblock::read(std::string_view bytes) {
   return !reader.failed();
 }
 
-void SuperblockPair::open(std::uint64_t generation, bool has_first, bool has_second) {
+void SuperblockPair::open(std::uint64_t generation, bool has_first, bool has_second,
+                          std::uint32_t hole_segment) {
+  hole_segment_ = hole_segment;
   opened_ = generation;
   generation_ = generation;
   exists_[0] = has_first;
@@ -156,6 +183,8 @@ void SuperblockPair::write(const Journal& journal, Ledger& ledger) {
   next.identity = journal.identity();
   next.number = journal.durable_number();
   next.newest_log = ledger.newest_log();
+  next.is_append_only = journal.settings().append_only;
+  next.hole_segment = hole_segment_;
   for (auto& [segment, use] : ledger.segments().all()) {
     if (Place{segment, 0} >= journal.durable_end() || next.number == 0) {
       break;
@@ -170,14 +199,13 @@ void SuperblockPair::write(const Journal& journal, Ledger& ledger) {
     }
   }
   const DiskFile file = file_of(next.generation);
-  const bool append_only = journal.settings().append_only;
   bytes_ = next.write();
-  if (append_only && std::exchange(exists_[file.number], false)) {
+  if (next.is_append_only && std::exchange(exists_[file.number], false)) {
     disk_.remove(file);
   }
   is_creating_ = !exists_[file.number];
   if (is_creating_) {
-    writing_ = disk_.create(file, append_only ? 0 : file_bytes);
+    writing_ = disk_.create(file, next.is_append_only ? 0 : file_bytes);
   } else {
     write_bytes();
   }

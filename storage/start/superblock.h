@@ -37,6 +37,9 @@ struct Superblock {
   std::uint64_t number = 0;  // of the newest frame that is durable, with all before it
   std::uint64_t newest_log = 0;
   std::vector<Range> segments;
+  // These two are in a second record, which releases up to 0.2.0 neither write nor read.
+  bool is_append_only = false;
+  std::uint32_t hole_segment = 0;  // the last in which recovery has accepted a hole
 
   std::string write() const;
   bool read(std::string_view bytes);
@@ -47,7 +50,7 @@ class SuperblockPair {
   explicit SuperblockPair(DiskRequests& disk) : disk_(disk) {}
 
   // The generation of the newest that was found, and which files there are.
-  void open(std::uint64_t generation, bool has_first, bool has_second);
+  void open(std::uint64_t generation, bool has_first, bool has_second, std::uint32_t hole_segment);
   bool is_written() const { return generation_ > opened_; }  // since then
 
   // Makes one attempt to record the journal's last flush.
@@ -76,6 +79,7 @@ class SuperblockPair {
   std::uint64_t generation_ = 0;  // of the newest on the disk
   std::uint64_t number_ = 0;      // that it tells
   std::uint32_t segment_ = 0;     // where that frame is
+  std::uint32_t hole_segment_ = 0;
   std::uint64_t seen_number_ = 0;
   Instant due_at_;
   Instant written_at_;

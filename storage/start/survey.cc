@@ -37,7 +37,6 @@ void Survey::start(std::vector<DiskListing::File> segments, const Superblock& kn
   footer_reads_.resize(segments_.size());
   identity_ = known.identity;
   known_number_ = known.number;
-  synced_frames_ = settings.synced_frames;
   known_ranges_ = known.segments;
   scan_.set_identity(identity_);
   end_.segments = segments_.empty() ? 0 : segments_.back().file.number;
@@ -129,6 +128,9 @@ void Survey::on_name(std::string_view bytes) {
   constexpr std::size_t made_ahead = 2;
   Record head;
   is_blank_ = is_blank_ && (append_only_ ? bytes.empty() : is_zero(bytes));
+  if (append_only_ && has_zero_header(bytes.substr(0, head_bytes))) {
+    holes_.note({segment(), 0});
+  }
   if (bytes.size() >= head_bytes && read_head(bytes.data(), head, {segment(), 0}, 0) &&
       head.kind == RecordKind::segment) {
     identity_ = head.log;
@@ -202,6 +204,7 @@ void Survey::on_contents(std::string_view bytes) {
     if (++at_ < segments_.size()) {
       begin_segment();
     } else {
+      stopped_ = {};
       look_behind(end_.place);
     }
     return;
@@ -342,6 +345,7 @@ void Survey::look_behind(Place place) {
   stop_ = place;
   behind_ = place;
   dirt_.clear();
+  has_zeros_behind_ = false;
   state_ = State::behind;
   if (at_ < segments_.size()) {
     read_behind();
@@ -366,11 +370,17 @@ void Survey::read_behind() {
 }
 
 void Survey::on_behind(std::string_view bytes) {
+  const bool has_frame = !is_zero(bytes) && find_frame(bytes);
+  const std::string_view gap =
+      has_frame ? bytes.substr(0, next_frame_.offset - behind_.offset) : bytes;
+  // A footer begins with a header of zeros.
+  has_zeros_behind_ |= has_zero_header(
+      gap.substr(behind_ == stop_ ? std::min<std::size_t>(head_bytes, gap.size()) : 0));
+  if (has_frame) {
+    decide({false, true, false, true});
+    return;
+  }
   if (!is_zero(bytes)) {
-    if (find_frame(bytes)) {
-      decide({false, true, false, true});
-      return;
-    }
     const auto is_set = [](char byte) { return byte != 0; };
     const auto first = std::find_if(bytes.begin(), bytes.end(), is_set) - bytes.begin();
     const auto end = std::find_if(bytes.rbegin(), bytes.rend(), is_set).base() - bytes.begin();
@@ -394,6 +404,13 @@ bool Survey::is_known_frame() const {
          stopped_.head.log <= known_number_;
 }
 
+// A flush that its file is too short for was never completed, whatever zeros its messages hold.
+bool Survey::stops_at_hole() const {
+  return has_head_of_frame() ? scan_.frame().size() == stopped_.size &&
+                                   has_hole(scan_.frame().view(), stop_, identity_)
+                             : has_zeros_behind_;
+}
+
 // Looks for the head of a frame or a segment that is younger than the last frame.
 bool Survey::find_frame(std::string_view bytes) {
   for (std::size_t at = 0; at + head_bytes <= bytes.size(); ++at) {
@@ -414,9 +431,8 @@ bool Survey::find_frame(std::string_view bytes) {
 
 void Survey::decide(const Evidence& evidence) {
   const RecoveryRow& row = judge(evidence);
-  if (row.verdict == Verdict::damage || row.verdict == Verdict::refuse) {
-    has_met_hole_ |= stopped_.state == FrameState::empty ||
-                     (has_head_of_frame() && has_hole(scan_.frame().view(), stop_, identity_));
+  if ((row.verdict == Verdict::damage || row.verdict == Verdict::refuse) && stops_at_hole()) {
+    holes_.note(stop_);
   }
   if (passes_over_ && row.verdict != Verdict::next_segment && has_head_of_frame()) {
     next_frame_ = stop_ + stopped_.size;  // promised or not: who only reads takes what there is
@@ -530,11 +546,9 @@ void Survey::go_on_behind_damage() {
 }
 
 void Survey::end_journal() {
-  if (end_.number < synced_frames_) {
-    has_met_hole_ = true;
-    refuse(trouble_at(segment_file(stop_.segment), stop_.offset, 0,
-                      "lacks writes that the volume had confirmed"));
-    return;
+  holes_.note_end(stop_, end_.number, stops_at_hole());
+  if (holes_.must_wait()) {
+    return;  // recovery fails, and must not have changed a file
   }
   name_hurt();
   disk_.forget_early();
@@ -547,10 +561,9 @@ void Survey::end_journal() {
   state_ = zeroing_ == 0 ? State::done : State::zeros;
 }
 
-// A last segment that ends in zeros keeps them: the journal appends no frame to it.
+// Zeros go too: the next start would wait for them again, or find old frames in their place.
 void Survey::truncate() {
-  const bool is_torn = !dirt_.empty() && dirt_.front().place.segment == end_.place.segment;
-  const Place end = is_torn ? stop_ : Place{end_.place.segment + 1, 0};
+  const Place end = stop_.segment == end_.place.segment ? stop_ : Place{end_.place.segment + 1, 0};
   zeroing_ = truncate_tail(ledger_.segments(), end_.place.offset == 0 ? end_.place : end, disk_);
 }
 

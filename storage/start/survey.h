@@ -17,6 +17,7 @@
 #include "storage/journal/frame_scan.h"
 #include "storage/journal/journal.h"
 #include "storage/ledger/ledger.h"
+#include "storage/start/holes.h"
 #include "storage/start/recovery_table.h"
 #include "storage/start/superblock.h"
 
@@ -24,10 +25,12 @@ namespace rubus {
 
 class Survey {
  public:
-  Survey(BlockPool& pool, DiskRequests& disk, Ledger& ledger, std::uint32_t piece_bytes)
+  Survey(BlockPool& pool, DiskRequests& disk, Ledger& ledger, Holes& holes,
+         std::uint32_t piece_bytes)
       : pool_(pool),
         disk_(disk),
         ledger_(ledger),
+        holes_(holes),
         piece_bytes_(piece_bytes),
         scan_(pool, disk, piece_bytes, &ledger.segments()) {}
 
@@ -39,8 +42,6 @@ class Survey {
   bool is_done() const { return state_ == State::done; }
   const std::string& refusal() const { return refusal_; }  // why the store does not start
   const std::string& damage() const { return damage_; }    // what is left as it is
-  // Frames that were once durable are zeros, or missing at the end.
-  bool has_met_hole() const { return has_met_hole_; }
   // The first of them are listed, of the others only that there are more.
   void name_damage(Place place, std::uint64_t bytes, std::string_view what);
   const JournalEnd& end() const { return end_; }
@@ -108,6 +109,7 @@ class Survey {
     return stopped_.state == FrameState::broken && stopped_.size > 0;
   }
   bool is_known_frame() const;
+  bool stops_at_hole() const;
   void decide(const Evidence& evidence);
   void salvage();
   void on_salvage(std::string_view bytes);
@@ -120,6 +122,7 @@ class Survey {
   BlockPool& pool_;
   DiskRequests& disk_;
   Ledger& ledger_;
+  Holes& holes_;
   const std::uint32_t piece_bytes_;
   State state_ = State::naming;
   std::vector<DiskListing::File> segments_;
@@ -128,8 +131,6 @@ class Survey {
   std::uint32_t footer_guess_ = std::uint32_t{64} << 10U;
   std::vector<std::uint32_t> footer_reads_;  // parallel to segments_; 0: not fixed yet
   std::size_t at_ = 0;                       // in segments_
-  std::uint64_t synced_frames_ = 0;
-  bool has_met_hole_ = false;
   bool is_blank_ = true;  // no segment that was looked at for a name has anything in it
   std::uint64_t identity_ = 0;
   std::uint64_t known_number_ = 0;
@@ -137,12 +138,13 @@ class Survey {
   FrameScan scan_;
   Place last_frame_;
   JournalEnd end_;
-  bool is_linked_ = false;       // the next frame must name end_.chain
-  Place stop_;                   // where frames ended
-  FrameView stopped_;            // what was there
-  Place behind_;                 // what is being read
-  Place next_frame_;             // behind the damage
-  bool is_next_linked_ = false;  // it names the last whole frame: none is lost
+  bool is_linked_ = false;         // the next frame must name end_.chain
+  Place stop_;                     // where frames ended
+  FrameView stopped_;              // what was there
+  Place behind_;                   // what is being read
+  Place next_frame_;               // behind the damage
+  bool is_next_linked_ = false;    // it names the last whole frame: none is lost
+  bool has_zeros_behind_ = false;  // enough for a flush
   std::vector<Dirt> dirt_;
   Slice zeros_;
   std::size_t zeroing_ = 0;    // writes under way
