@@ -163,6 +163,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/requests/steady_traffic_tasks.cc
   tasks/requests/stop_tasks.cc
   tasks/requests/waiting_worker_tasks.cc
+  tasks/requests/watcher_tasks.cc
   tasks/restore_tasks.cc
   tasks/space_tasks.cc
   tasks/traffic_tasks.cc

@@ -285,43 +285,6 @@ void subscribe_through_lost_routes(TaskWorld& world) {
   require(number_in(world.api("STREAM.INFO.S"), "consumer_count") == 0, "an unused consumer stays");
 }
 
-// A lost route takes a watcher's last update with it. Its client must be able to notice that.
-void watch_through_lost_routes(TaskWorld& world) {
-  world.create_stream("S");
-  const std::uint32_t leader = world.leader_of("S");
-  const std::uint32_t cut = (leader + 1) % 3;
-  LoadConnection sender(world.stage(), world.nodes()[leader], "sender", "unused");
-  LoadConnection watcher(world.stage(), world.nodes()[cut], "watcher", "changed,idle");
-  world.wait(milliseconds(500));
-  for (const std::string name : {"changed", "idle"}) {
-    std::string request = R"({"stream_name":"S","config":{"ack_policy":"none","max_deliver":1,)"
-                          R"("flow_control":true,"idle_heartbeat":5000000000,"deliver_subject":")";
-    request.append(name).append(R"(","filter_subject":"S.)").append(name).append("\"}}");
-    world.api("CONSUMER.CREATE.S." + name, request);
-  }
-  const auto count_for_20_s = [&] {
-    world.wait(seconds(20));
-    std::map<std::string, int> counts;
-    watcher.read([&counts](const Frame& frame) { ++counts[std::string(frame.subject)]; });
-    return counts;
-  };
-  world.inject({FaultKind::partition, {cut}, {}, 7'000'000 + draw(world, 3'000'000), 0});
-  sender.publish("S.changed", {}, "value");
-  sender.flush();
-  std::map<std::string, int> counts = count_for_20_s();
-  require(counts["changed"] == 0 || counts["S.changed"] == 1, "a heartbeat hides a lost update");
-  require(counts["idle"] > 0, "a watcher that has lost nothing gets no heartbeats");
-  require(count_for_20_s()["changed"] > 0, "heartbeats do not resume");
-  // A route that is only reset, as in a restart, is no reason to recreate a consumer.
-  sender.publish("S.changed", {}, "value");
-  sender.flush();
-  world.wait(seconds(1));
-  world.inject({FaultKind::cut, {leader, cut}, {}, 1000, 0});
-  require(count_for_20_s()["changed"] > 0, "a new route stops the heartbeats");
-  watcher.close();
-  sender.close();
-}
-
 // What a client sends to its server while that does not run is stored, in order (ADR 171).
 void publish_into_a_pause(TaskWorld& world) {
   world.create_stream("S");
@@ -549,7 +512,6 @@ std::vector<Task> outage_tasks() {
       {.name = "outages/created", .play = return_to_new_streams, .nodes = {3}},
       {.name = "outages/pull", .play = pull_through_lost_routes, .nodes = {3}},
       {.name = "outages/ephemeral", .play = subscribe_through_lost_routes, .nodes = {3}},
-      {.name = "outages/watcher", .play = watch_through_lost_routes, .nodes = {3}},
       {.name = "outages/unread", .play = publish_into_a_pause, .nodes = {3}},
       {.name = "outages/hub", .play = pause_the_hub_of_a_leaf, .nodes = {4}},
       {.name = "outages/object", .play = upload_across_a_leader_change, .nodes = {3}},

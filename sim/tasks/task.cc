@@ -100,6 +100,7 @@ std::vector<Task> all_tasks() {
                           cumulative_ack_tasks,
                           steady_traffic_tasks,
                           waiting_worker_tasks,
+                          watcher_tasks,
                           address_tasks,
                           scaling_tasks}) {
     const std::vector<Task> tasks = list();

@@ -66,5 +66,6 @@ std::vector<Task> stop_tasks();
 std::vector<Task> traffic_tasks();
 std::vector<Task> trim_tasks();
 std::vector<Task> waiting_worker_tasks();
+std::vector<Task> watcher_tasks();
 
 }  // namespace rubus::sim

@@ -245,6 +245,7 @@ void ConsumerHost::begin_serving() {
     endless_ = std::make_unique<EndlessPulls>(context_, home_, *consumer_, pulls_);
   }
   if (home_.log().has_followers()) {
+    push_.take_over(!consumer_->handover().empty());
     on_resume();
   }
   feed_.first_values().restart_timer();
@@ -280,8 +281,8 @@ void ConsumerHost::hand_over() {
   const bool is_paced = config().rate_limit > 0 || config().replay_policy == ReplayPolicy::original;
   const Duration idle =
       config().inactive_threshold > Duration() ? inactivity_.idle_time(now()) : Duration();
-  if ((is_paced || !pin().id.empty() || idle >= idle_time_min) && home_.leads() &&
-      feature_level(context_) >= feature::consumer_handover) {
+  if ((is_paced || !pin().id.empty() || idle >= idle_time_min || push_.must_vouch()) &&
+      home_.leads() && feature_level(context_) >= feature::consumer_handover) {
     std::string state;
     PackWriter writer(state);
     pulls_.write_pin(writer);

@@ -74,6 +74,7 @@ bool PushTarget::is_bound() {
 
 void PushTarget::on_delivered(std::uint64_t bytes) {
   delivered_at_ = context_.step.now;
+  follows_lost_leader_ = false;
   if (consumer_.config().flow_control) {
     flow_.sent += bytes;
     const Instant now = context_.step.now;
@@ -131,25 +132,39 @@ bool PushTarget::is_listing() const {
          (consumer_.left() > 0 || consumer_.unread().is_counting());
 }
 
-// True if an ordered consumer's link went silent and was replaced soon after the last delivery.
-// Some clients take a heartbeat as proof that they have everything, and recreate the consumer after
-// at most four intervals without one. Others need the heartbeat's sequence. See ADR 121.
-bool PushTarget::may_have_lost_delivery() {
+void PushTarget::take_over(bool has_vouched) {
+  follows_lost_leader_ = !has_vouched;
+  const std::optional<WallTime>& at = consumer_.delivered().last_active;
+  delivered_at_ = at.has_value()
+                      ? context_.step.now - std::max(context_.step.wall - *at, Duration())
+                      : Instant::never();
+}
+
+bool PushTarget::must_vouch() { return is_ordered_and_recent() && !may_have_lost_delivery(); }
+
+// Some clients take a heartbeat as proof that they have everything, and recreate an ordered
+// consumer after at most four intervals without one. Others need its sequence. See ADR 121.
+bool PushTarget::is_ordered_and_recent() const {
   constexpr std::int64_t withheld_intervals = 5;
   const ConsumerConfig& config = consumer_.config();
-  const bool is_ordered = config.ack_policy == AckPolicy::none && config.max_deliver == 1 &&
-                          config.flow_control && config.durable_name.empty() &&
-                          !config.feeds_stream();
-  // Not after a restart: a stopping server passes on what it has, and its clients reconnect.
-  if (!is_ordered || context_.accounts.links().silent_at() < delivered_at_) {
+  return config.ack_policy == AckPolicy::none && config.max_deliver == 1 && config.flow_control &&
+         config.durable_name.empty() && !config.feeds_stream() &&
+         delivered_at_ != Instant::never() &&
+         (context_.step.now - delivered_at_) / withheld_intervals < config.idle_heartbeat;
+}
+
+// True if the leader was lost, or the link went silent and was replaced, after that delivery.
+bool PushTarget::may_have_lost_delivery() {
+  if (!is_ordered_and_recent()) {
     return false;
   }
-  const Duration age = context_.step.now - delivered_at_;
-  return age / withheld_intervals < config.idle_heartbeat &&
-         std::ranges::any_of(subscribers().peers, [&](const Subscription* each) {
-           const Duration link_age = context_.step.wall - each->peer->started();
-           return link_age >= Duration() && link_age < age;
-         });
+  const auto is_newer = [this](const Subscription* each) {
+    const Duration link_age = context_.step.wall - each->peer->started();
+    return link_age >= Duration() && link_age < context_.step.now - delivered_at_;
+  };
+  // Not after a restart: a stopping server passes on what it has, and its clients reconnect.
+  return follows_lost_leader_ || (context_.accounts.links().silent_at() >= delivered_at_ &&
+                                  std::ranges::any_of(subscribers().peers, is_newer));
 }
 
 void PushTarget::on_timer() {

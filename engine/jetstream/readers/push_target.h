@@ -40,6 +40,11 @@ class PushTarget {
   bool on_flow_reply(std::string_view subject);
   void reset_flow() { flow_ = first_flow(); }
 
+  // The previous leader may have taken its last deliveries with it, unless it has vouched for them.
+  void take_over(bool has_vouched);
+  // True if the next leader would suspect a loss, although this one has no reason to.
+  bool must_vouch();
+
   void restart_heartbeat();
   // Before another leader starts the interval again.
   void send_heartbeat_early() {
@@ -74,6 +79,7 @@ class PushTarget {
   }
   // nats.js takes a heartbeat for the end of a bucket's keys or history.
   bool is_listing() const;
+  bool is_ordered_and_recent() const;
   bool may_have_lost_delivery();
   const MatchResult& without_own_stream(const MatchResult& all);
   void send_status(std::string_view reply, const std::string& headers);
@@ -88,6 +94,7 @@ class PushTarget {
   std::unique_ptr<MatchResult> others_;  // the last result of without_own_stream(), if it differed
   Flow flow_ = first_flow();
   bool has_warned_ = false;
+  bool follows_lost_leader_ = false;  // which made the last delivery
   Instant delivered_at_ = Instant::never();
   Instant next_heartbeat_ = Instant::never();
 };
