@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -24,29 +25,47 @@ inline auto cluster_rank_of(const Subscription* member) {
 // The members of a detour that return no second copy. A leaf cluster that gets the message for its
 // imports anyway has to get the detour at the same server. `is_due` says whether this server
 // chooses a member of a group.
+//
+// A cluster has one group for each account that the message reaches, and a route does not say in
+// which of them it offers the detour. All groups rank their members alike, so the first of the
+// chosen ways that offers the detour was chosen for that account.
 template <class IsDue>
 QueueMatch ways_of_detour(const QueueMatch& detour, const MatchResult& wanted,
                           const IsDue& is_due) {
+  using Way = std::pair<OriginNumber, decltype(cluster_rank_of(nullptr))>;
   const auto way_of = [](const Subscription* member) {
-    return std::pair(original_of(member).peer->number().value, original_of(member).origin);
+    return Way(original_of(member).origin, cluster_rank_of(member));
   };
-  std::vector<Subscription*> passed_over;
+  const auto ways_of = [&way_of](const QueueMatch& queue) {
+    std::vector<Way> all;
+    std::ranges::transform(queue.imported, std::back_inserter(all), way_of);
+    std::ranges::transform(queue.remotes, std::back_inserter(all), way_of);
+    std::ranges::sort(all);
+    return all;
+  };
+  const std::vector<Way> offered = ways_of(detour);
+  std::vector<Way> of_clusters;
+  std::vector<Way> chosen;
   for (const QueueMatch& cluster : wanted.queues) {
     if (!is_cluster_queue(cluster.name)) {
       continue;
     }
-    std::vector<Subscription*> members = cluster.imported;
-    members.append_range(cluster.remotes);
+    const std::vector<Way> members = ways_of(cluster);
     if (!members.empty() && is_due(cluster.name)) {
-      const auto chosen = way_of(std::ranges::min(members, {}, cluster_rank_of));
-      std::erase_if(members, [&](const Subscription* each) { return way_of(each) == chosen; });
+      const Way first = std::ranges::min(members, {}, &Way::second);
+      if (std::ranges::binary_search(offered, first)) {
+        chosen.push_back(first);
+      }
     }
-    passed_over.append_range(members);
+    of_clusters.append_range(members);
   }
-  std::ranges::sort(passed_over, {}, way_of);
+  std::ranges::sort(of_clusters);
+  std::ranges::sort(chosen);
+  chosen.erase(std::ranges::unique(chosen, {}, &Way::first).begin(), chosen.end());
   const auto is_passed_over = [&](const Subscription* member) {
     return !original_of(member).peer->role.is_spoke &&
-           std::ranges::binary_search(passed_over, way_of(member), {}, way_of);
+           std::ranges::binary_search(of_clusters, way_of(member)) &&
+           !std::ranges::binary_search(chosen, way_of(member));
   };
   QueueMatch ways = detour;
   std::erase_if(ways.imported, is_passed_over);

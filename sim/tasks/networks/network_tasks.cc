@@ -365,6 +365,29 @@ void return_to_a_group(TaskWorld& world) {
   }
 }
 
+// The hub imports A2 into A0 and A1, whose leaf connections may end at different servers. Each leaf
+// site has a mapping in A0, and returns the messages of A1.
+void return_beside_another_import(TaskWorld& world) {
+  const NetworkPlan plan(world.stage().scenario.seed);
+  const NetworkPlan::Site& hub = plan.sites().front();
+  SiteClient worker(world, hub, "A0", "t1.x crew");
+  SiteClient reader(world, hub, "A0", "t1.>");
+  constexpr std::size_t messages = 20;
+  for (std::uint32_t node = 0; node < hub.nodes; ++node) {
+    SiteClient publisher(world, {node, 1, {}}, "A2", {});
+    world.wait(seconds(2));
+    for (std::size_t count = 0; count < messages; ++count) {
+      publisher.publish("t0.x", {});
+    }
+    world.wait(seconds(1));
+    const std::size_t jobs = worker.take().size();
+    require(jobs == messages, "a group of the hub got " + number_text(jobs) + " copies");
+    const std::size_t copies = reader.take().size();
+    require(copies == messages * (plan.sites().size() - 1),
+            "a subscriber of the hub got " + number_text(copies) + " copies");
+  }
+}
+
 // A server of the first leaf site stops without closing its connections.
 void map_beside_a_silent_server(TaskWorld& world) {
   const NetworkPlan plan(world.stage().scenario.seed);
@@ -450,9 +473,10 @@ void draw_network_with_mapping(Scenario& scenario) {
   };
 }
 
-void draw_network_with_returns(Scenario& scenario) {
+// Each leaf site is linked in A0 and A1. `add_rules` replaces the generated imports and mappings.
+void draw_network_with_rules(Scenario& scenario, void (*add_rules)(AccountOptions&, bool is_hub)) {
   draw_network(scenario);
-  scenario.configure_node = [configure = scenario.configure_node,
+  scenario.configure_node = [configure = scenario.configure_node, add_rules,
                              hub_nodes = NetworkPlan(scenario.seed).sites().front().nodes](
                                 std::uint32_t node, Options& options) {
     configure(node, options);
@@ -460,13 +484,32 @@ void draw_network_with_returns(Scenario& scenario) {
       account.service_imports.clear();
       account.mappings.clear();
       account.stream_imports.clear();
-      if (node >= hub_nodes && account.name == "A1") {
-        account.stream_imports.push_back({"A0", "t0.>", "", false});
-        options.leaf.remotes = {NetworkPlan::remote_for("A0", hub_nodes),
-                                NetworkPlan::remote_for("A1", hub_nodes)};
-      }
+      add_rules(account, node < hub_nodes);
+    }
+    if (node >= hub_nodes) {
+      options.leaf.remotes = {NetworkPlan::remote_for("A0", hub_nodes),
+                              NetworkPlan::remote_for("A1", hub_nodes)};
     }
   };
+}
+
+void draw_network_with_returns(Scenario& scenario) {
+  draw_network_with_rules(scenario, [](AccountOptions& account, bool is_hub) {
+    if (!is_hub && account.name == "A1") {
+      account.stream_imports.push_back({"A0", "t0.>", "", false});
+    }
+  });
+}
+
+void draw_network_with_two_imports(Scenario& scenario) {
+  draw_network_with_rules(scenario, [](AccountOptions& account, bool is_hub) {
+    if (is_hub && (account.name == "A0" || account.name == "A1")) {
+      account.stream_imports.push_back({"A2", "t0.>", "", false});
+    } else if (account.name == "A0") {
+      account.stream_imports.push_back({"A1", "t0.>", "t1.>", false});
+      account.mappings.push_back({"t0.>", {{"t1.>", 100, ""}}});
+    }
+  });
 }
 
 }  // namespace
@@ -492,6 +535,10 @@ std::vector<Task> network_tasks() {
            .play = return_to_a_group,
            .has_random_faults = false,
            .configure = draw_network_with_returns},
+          {.name = "networks/two_imports",
+           .play = return_beside_another_import,
+           .has_random_faults = false,
+           .configure = draw_network_with_two_imports},
           {.name = "networks/silent_server",
            .play = map_beside_a_silent_server,
            .has_random_faults = false,
