@@ -4,6 +4,15 @@
 
 namespace rubus {
 
+namespace {
+
+// Not 0 for any message.
+std::uint64_t size_if_message(const RaftEntry& entry) {
+  return entry.sequence == 0 ? 0 : std::max<std::uint64_t>(entry.size(), 1);
+}
+
+}  // namespace
+
 void Follower::follow(MemberId leader) {
   leader_ = leader;
   matched_ = acknowledged_ = reported_held_ = 0;
@@ -104,11 +113,19 @@ std::size_t Follower::count_storable(const AppendRequest& request) const {
   // A full follower stops at the first message, unless the group cannot commit without it. Then the
   // leader admits no more messages, and a purge may be waiting after the uncommitted ones.
   const bool is_needed = request.commit <= log_.last_index() && !state_.has_quorum_with_space();
-  const auto end = std::ranges::find_if(request.entries, [&](const RaftEntry& entry) {
-    return !log_.tail().has(entry.at) &&
-           (state_.context.space_left == SpaceLeft::none || (entry.sequence != 0 && !is_needed));
-  });
-  return static_cast<std::size_t>(end - request.entries.begin());
+  const std::uint64_t spare = is_needed ? state_.context.spare_bytes : 0;
+  std::uint64_t bytes = 0;
+  std::size_t count = 0;
+  for (const RaftEntry& entry : request.entries) {
+    if (!log_.tail().has(entry.at)) {
+      bytes += size_if_message(entry);
+      if (state_.context.space_left == SpaceLeft::none || bytes > spare) {
+        break;
+      }
+    }
+    ++count;
+  }
+  return count;
 }
 
 // The first entry follows one that both logs have.
@@ -123,7 +140,11 @@ void Follower::append(std::vector<RaftEntry>& entries) {
     log_.truncate(fresh->at.index - 1);
     matched_ = std::min(matched_, log_.last_index());
   }
-  std::for_each(fresh, entries.end(), [this](RaftEntry& entry) { log_.append(std::move(entry)); });
+  std::uint64_t& spare = state_.context.spare_bytes;
+  std::for_each(fresh, entries.end(), [&](RaftEntry& entry) {
+    spare -= state_.can_store_messages() ? 0 : std::min(spare, size_if_message(entry));
+    log_.append(std::move(entry));
+  });
 }
 
 void Follower::on(const Beat& beat) {

@@ -385,6 +385,7 @@ void GroupTable::on(EntriesRead& event) {
 // Who may not campaign has no deadline: with room again they need one.
 void GroupTable::on(const SpaceChanged& event) {
   context_.space_left = event.is_full ? event.left : SpaceLeft::for_replication;
+  context_.spare_bytes = event.spare_bytes;
   for (auto& [id, row] : rows_) {
     touch(*row);
   }

@@ -70,6 +70,7 @@ class RaftContext {
   std::uint64_t declared_losses = 0;
   bool is_store_behind = false;  // a follower then asks for no further piece of a snapshot
   SpaceLeft space_left = SpaceLeft::for_replication;
+  std::uint64_t spare_bytes = 0;  // of SpaceChanged, less the messages taken since
   // Members that are full or unreachable, this one included. Empty while none is full.
   SortedSet<MemberId> without_space;
   SortedSet<MemberId> stopping_members;  // in lame duck mode or shutting down, this one included

@@ -336,6 +336,8 @@ enum class SpaceLeft : std::uint8_t { none, for_control, for_replication };
 struct SpaceChanged {
   bool is_full = false;
   SpaceLeft left = SpaceLeft::none;  // if it is full
+  // With for_control: how much a follower may still take of messages that its group needs.
+  std::uint64_t spare_bytes = 0;
 };
 
 // The journal has more unwritten bytes than it should, or no longer has. A full disk does not

@@ -372,6 +372,41 @@ void full_in_a_flood(TaskWorld& world) {
   await_publishing(world, "B");
 }
 
+// The followers find their disks full at the first message of a flood that their leader has already
+// admitted. The others arrive one by one, and would take the whole reserve.
+void flood_to_full_followers(TaskWorld& world) {
+  constexpr std::string_view names = "ABCDEFGH";
+  const auto leader = static_cast<std::uint32_t>(world.random().below(3));
+  std::vector<Publish> flood;
+  for (const char name : names) {
+    world.create_stream({name});
+    move_leader(world, {name}, leader);
+    flood.push_back({std::string{name} + ".x", 30'000});
+  }
+  world.create_stream("Z");
+  store_all(world, world.store_bytes() / 3, "Z");
+  world.wait(seconds(2));
+  for (Node& node : world.nodes()) {
+    if (node.number() != leader) {
+      world.stage().network.set_rate(leader, node.number(), 2'000'000);
+    }
+    if (node.number() != leader || one_in(world, 2)) {
+      node.disk(0).fill();
+    }
+  }
+  world.publish(flood);
+  world.wait(seconds(2));
+  if (one_in(world, 2)) {
+    world.restart_all();
+  }
+  world.verify("Z");
+  world.api("STREAM.PURGE.Z");
+  for (const char name : names) {
+    await_publishing(world, {name});
+    world.verify({name});
+  }
+}
+
 // These messages are acknowledged before they are written, so the store must not discard them.
 void full_with_async_messages(TaskWorld& world) {
   world.api("STREAM.CREATE.A", R"({"name":"A","subjects":["A.x"],"allow_direct":true,)"
@@ -433,6 +468,7 @@ std::vector<Task> space_tasks() {
       {.name = "space/full_then_acks", .play = full_then_acks, .nodes = {3, 1}},
       {.name = "space/full_at_rest", .play = full_before_a_superblock, .nodes = {3, 1}},
       {.name = "space/full_in_a_flood", .play = full_in_a_flood, .nodes = {3, 1}},
+      {.name = "space/full_followers", .play = flood_to_full_followers, .nodes = {3}},
       {.name = "space/full_async", .play = full_with_async_messages, .nodes = {1}},
       {.name = "space/full_interest", .play = full_with_a_memory_consumer, .nodes = {1}},
       {.name = "space/one_full_node", .play = one_full_node, .nodes = {3}},

@@ -181,6 +181,29 @@ bool SpaceManager::is_checkpoint_worthwhile() const {
   return false;
 }
 
+// What the journal can still take, less a quarter of the reserve for elections and purges. Free
+// space does not count beyond the reserve, because its measurement may be out of date.
+std::uint64_t SpaceManager::spare_bytes() const {
+  const std::uint64_t segment = settings_.segment_bytes;
+  const std::uint64_t whole = reserve_for(journal_bytes());
+  std::uint64_t left = 0;
+  if (settings_.append_only) {
+    const std::uint64_t with_released = std::min(whole, reserve_.bytes() + reserve_file_bytes());
+    left = std::min(minus_or_zero(with_released, journal_.unwritten_bytes()),
+                    minus_or_zero(capacity_.bytes(), journal_bytes()));
+  } else {
+    const JournalEnd& end = journal_.end();
+    const std::uint64_t created = (std::uint64_t{end.segments} + 1) * segment;
+    const std::uint64_t used =
+        end.place.segment * segment + std::min<std::uint64_t>(end.place.offset, segment);
+    // A frame that is larger than a segment extends its file only when it is written.
+    left = minus_or_zero(created + reserve_.bytes() * segment / reserve_file_bytes(),
+                         used + journal_.unwritten_bytes());
+  }
+  const std::uint64_t spare = minus_or_zero(left, whole / 4);
+  return spare - spare % (segment / 16);  // so that not every write is reported
+}
+
 SpaceChanged SpaceManager::next_state() const {
   if (journal_.is_blocked() && reserve_.empty()) {
     return {true, SpaceLeft::none};
@@ -188,7 +211,7 @@ SpaceChanged SpaceManager::next_state() const {
   const std::uint64_t left = available(capacity_.bytes());
   const std::uint64_t least = margin(capacity_.bytes());
   if (has_run_out_ || journal_.is_full() || left < least / 4) {
-    return {true, SpaceLeft::for_control};
+    return {true, SpaceLeft::for_control, spare_bytes()};
   }
   if (left < (is_full() ? least + least / 4 : least)) {
     return {true, SpaceLeft::for_replication};
@@ -200,7 +223,8 @@ void SpaceManager::report(Instant now, std::vector<StoreEvent>& events) {
   has_run_out_ = has_run_out_ && (must_release_ || reserve_.is_busy() ||
                                   reserve_.bytes() < reserve_for(journal_bytes()));
   const SpaceChanged next = next_state();
-  if (next.is_full != state_.is_full || next.left != state_.left) {
+  if (next.is_full != state_.is_full || next.left != state_.left ||
+      next.spare_bytes != state_.spare_bytes) {
     state_ = next;
     events.emplace_back(next);
   }

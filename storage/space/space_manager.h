@@ -8,7 +8,7 @@
 //   below 1/4 margin   no replicated messages either
 //
 // When a write fails for lack of space anyway, it deletes a reserve file. The disk then counts as
-// full until the reserve is complete again.
+// full until the reserve is complete again. Messages get at most three quarters of the reserve.
 #pragma once
 
 #include <cstdint>
@@ -53,6 +53,7 @@ class SpaceManager {
 
  private:
   SpaceChanged next_state() const;
+  std::uint64_t spare_bytes() const;
   bool is_checkpoint_worthwhile() const;
   void check_deadline(Instant now);
   void adjust_reserve(Instant now);
