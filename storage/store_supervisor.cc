@@ -70,8 +70,8 @@ void StoreSupervisor::replace_store() {
     settings_.verifies_deferred_parts = store_->has_found_corrupt_part();
     settings_.synced_frames = store_->synced_frames();
   }
-  settings_.waits_for_holes = (settings_.append_only || settings_.synced_frames > 0) &&
-                              !(symptom_ == Symptom::hole && has_waited_for_volume());
+  settings_.waits_for_holes =
+      (settings_.append_only || settings_.synced_frames > 0) && !accepts_holes_;
   draining_ = std::exchange(store_, std::make_unique<Store>(blocks_, settings_));
   if (draining_ != nullptr) {
     store_->take_memory_logs(*draining_);
@@ -176,7 +176,7 @@ void StoreSupervisor::on_store_answer(const DiskDone& done, Events& events) {
   if (ready_since_ == Instant::never() && store_->is_ready()) {
     ready_since_ = now_;
     symptom_ = Symptom::none;
-    if (store_->has_met_hole() && (settings_.append_only || settings_.synced_frames > 0)) {
+    if (std::exchange(accepts_holes_, false) && store_->has_met_hole()) {
       output_->logs.push_back({LogLevel::error,
                                "JetStream continues without data that its volume has not returned "
                                "for ten minutes; messages that no other replica has are lost"});
@@ -289,16 +289,19 @@ bool StoreSupervisor::is_damage_confirmed() {
   if (std::exchange(symptom_, symptom) != symptom) {
     symptom_since_ = now_;
   }
-  if (symptom == Symptom::none || (symptom == Symptom::hole && settings_.waits_for_holes)) {
-    return false;  // after the wait, one more recovery accepts the hole
+  const bool has_waited = now_ - symptom_since_ >= volume_wait;
+  if (symptom == Symptom::none) {
+    return false;
+  }
+  if (symptom == Symptom::hole && settings_.waits_for_holes) {
+    accepts_holes_ = has_waited;
+    return false;
   }
   if (symptom == Symptom::read_error || (follows_io_error_ && settings_.synced_frames > 0)) {
-    return has_waited_for_volume();
+    return has_waited;
   }
   return !had_outage_ || now_ - symptom_since_ >= wrong_content_time;
 }
-
-bool StoreSupervisor::has_waited_for_volume() const { return now_ - symptom_since_ >= volume_wait; }
 
 void StoreSupervisor::back_off() {
   const bool was_stable = ready_since_ != Instant::never() && now_ - ready_since_ >= stable_time;

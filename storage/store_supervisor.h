@@ -59,7 +59,6 @@ class StoreSupervisor {
   void close_if_failed(Events& events, std::size_t from);
   void close(StoreFailed failure, Events& events);
   bool is_damage_confirmed();
-  bool has_waited_for_volume() const;
   void back_off();
   void submit_control(DiskAction action);
 
@@ -90,6 +89,7 @@ class StoreSupervisor {
   bool has_lacked_space_ = false;  // likewise
   bool follows_io_error_ = false;  // one has closed the last open store
   bool had_outage_ = false;        // since the process started
+  bool accepts_holes_ = false;     // the wait for them is over, until a store opens
   Symptom symptom_ = Symptom::none;
   Instant symptom_since_;
   Instant ready_since_ = Instant::never();

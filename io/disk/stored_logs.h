@@ -30,6 +30,7 @@ class StoredLogs {
   bool is_open() const { return recovery_.is_done(); }
   std::uint64_t identity() const { return recovery_.survey().identity(); }
   std::string damage() const { return recovery_.damage(); }
+  const Holes& holes() const { return recovery_.holes(); }
   std::vector<LostLog> take_lost() { return recovery_.take_lost(); }
   const DiskListing& listing() const { return listing_; }
   std::uint64_t torn_bytes() const { return torn_bytes_; }  // of a flush nobody was promised

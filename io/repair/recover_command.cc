@@ -47,6 +47,16 @@ bool server_would_open(const BlockingDisk& disk, std::string& io_error) {
   return !has_failed;
 }
 
+// The command cannot tell whether the zeros will stay.
+void warn_of_holes(const BlockingDisk& disk) {
+  StoredLogs store(reader_of(disk), {.append_only = true, .waits_for_holes = true});
+  store.open([](const StoreEvent& /*event*/) {});
+  if (store.holes().has_new()) {
+    std::printf("WARNING: %s. This command does not wait; check the volume first.\n",
+                store.holes().description().c_str());
+  }
+}
+
 // The store's own advice needs a majority, or a standalone server.
 std::string with_cluster_advice(const std::string& error) {
   const std::size_t advice = error.find(restore_advice);
@@ -92,6 +102,7 @@ int run_recover(const std::vector<std::string>& arguments) {
     return recover_failed(with_cluster_advice("the store cannot be read (" + io_error + "). " +
                                               std::string(restore_advice)));
   }
+  warn_of_holes(files);
   const BlockingDisk disk = is_whole ? files : accept_lost_end(blocks, files);
   StoredLogs store(reader_of(disk));
   const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();

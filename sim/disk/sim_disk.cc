@@ -126,24 +126,26 @@ DiskStatus SimDisk::act(const Asked& asked, DiskDone& done, BlockPool& pool) {
 }
 
 void SimDisk::zero_reads() {
-  const bool is_everywhere = random_.below(2) == 0;
+  zeroed_files_ = random_.below(2) == 0 ? 0 : random_.next();
+  const bool is_everywhere = zeroed_files_ != 0 || random_.below(2) == 0;
   hole_bytes_ = is_everywhere ? usual_room : sector_bytes + random_.below(100'000);
   hole_shift_ = is_everywhere ? 0 : random_.below(2 * hole_bytes_);
   is_damaged_ = true;
 }
 
 std::string SimDisk::read_with_faults(const DiskOp& op) {
-  if (op.file.kind != DiskFileKind::segment) {
-    return read(op.file, op.offset, op.size);
-  }
-  std::string bytes =
-      read(op.file, op.offset, are_reads_short_ ? random_.below(2) * op.size / 2 : op.size);
-  for (std::size_t at = 0; hole_bytes_ > 0 && at < bytes.size(); ++at) {
+  const bool is_segment = op.file.kind == DiskFileKind::segment;
+  const bool is_short = is_segment && are_reads_short_;
+  std::string bytes = read(op.file, op.offset, is_short ? random_.below(2) * op.size / 2 : op.size);
+  const std::uint32_t bit = is_segment ? 2 + op.file.number % 62 : op.file.number % 2;
+  const bool has_holes =
+      hole_bytes_ > 0 && (zeroed_files_ == 0 ? is_segment : (zeroed_files_ >> bit & 1U) != 0);
+  for (std::size_t at = 0; has_holes && at < bytes.size(); ++at) {
     if ((op.offset + at + hole_shift_) / hole_bytes_ % 2 == 0) {
       bytes[at] = '\0';
     }
   }
-  if (zeros_from_.has_value() && zeros_from_->first <= op.file) {
+  if (is_segment && zeros_from_.has_value() && zeros_from_->first <= op.file) {
     const std::uint64_t from = zeros_from_->first == op.file ? zeros_from_->second : 0;
     const std::size_t size = bytes.size();
     bytes.resize(std::min(size, from - std::min(from, op.offset)));

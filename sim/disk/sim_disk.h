@@ -91,8 +91,8 @@ class SimDisk {
   }
   // Reads of segments succeed with only a part of their bytes, or none. fail_reads() ends that.
   void shorten_reads() { are_reads_short_ = is_damaged_ = true; }
-  // Reads of segments succeed, but with zeros: everywhere, or in every other stretch of a file.
-  // fail_reads() ends that.
+  // Reads succeed, but with zeros: in all segments, in every other stretch of them, or in some
+  // whole files, superblocks included. fail_reads() ends that.
   void zero_reads();
   // The same, for all bytes of the journal from this one on.
   void zero_reads_from(DiskFile file, std::uint64_t offset) {
@@ -193,6 +193,7 @@ class SimDisk {
   std::uint64_t wrong_reads_ = 0;
   std::uint64_t hole_bytes_ = 0;
   std::uint64_t hole_shift_ = 0;
+  std::uint64_t zeroed_files_ = 0;  // a bit for each superblock, and for segments by their number
   std::optional<std::pair<DiskFile, std::uint64_t>> zeros_from_;
 };
 

@@ -2,13 +2,12 @@
 //
 // A network volume can return zeros, without an error, for data that it cannot reach. Recovery
 // would truncate the journal there, or take streams offline. It fails instead, until the supervisor
-// has waited long enough (ADR 25). The superblock then records the hole, so that it delays no
-// later start.
+// has waited long enough (ADR 25). If the store then opens, its superblock records the hole, so
+// that it delays no later start.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -22,19 +21,28 @@ namespace rubus {
 
 class Holes {
  public:
+  // Before start(), for a superblock file that holds no valid superblock.
+  void examine_superblock(std::string_view bytes) {
+    has_zeroed_superblock_ |= has_zero_header(bytes);
+  }
+
   void start(const Superblock& known, const StoreSettings& settings) {
     accepted_segment_ = known.hole_segment;
     synced_frames_ = settings.synced_frames;
     waits_ = settings.waits_for_holes;
     // A segment that was written in place always ends in zeros.
     has_exact_sizes_ = settings.append_only && (known.generation == 0 || known.is_append_only);
+    // Without a superblock, a segment of zeros before a gap would pass for an empty one.
+    if (known.generation == 0 && has_zeroed_superblock_) {
+      note_new({DiskFileKind::superblock, 0}, 0);
+    }
   }
 
   // Zeros at `place` have replaced data that was once durable.
   void note(Place place) {
     last_segment_ = std::max(last_segment_, place.segment);
     if (place.segment > accepted_segment_) {
-      first_new_ = first_new_.value_or(place);
+      note_new({DiskFileKind::segment, place.segment}, place.offset);
     }
   }
 
@@ -48,26 +56,30 @@ class Holes {
   // The frames end at `place`. Only a new process must infer from the zeros that more were synced.
   void note_end(Place place, std::uint64_t frames, bool is_followed_by_zeros) {
     if (synced_frames_ > 0 ? frames < synced_frames_ : has_exact_sizes_ && is_followed_by_zeros) {
-      first_new_ = first_new_.value_or(place);
+      note_new({DiskFileKind::segment, place.segment}, place.offset);
     }
   }
 
-  bool has_new() const { return first_new_.has_value(); }  // that no earlier store has opened with
+  bool has_new() const { return !description_.empty(); }  // that no earlier store has opened with
   bool must_wait() const { return waits_ && has_new(); }
-  std::string describe() const {
-    const Place place = first_new_.value_or(Place{});
-    return trouble_at({DiskFileKind::segment, place.segment}, place.offset, 0,
-                      "the volume returns zeros or nothing in place of earlier writes. Rubus "
-                      "waits up to ten minutes for them");
-  }
+  const std::string& description() const { return description_; }  // of the first new one
   std::uint32_t last_segment() const { return last_segment_; }  // with a hole that stays; 0: none
 
  private:
+  void note_new(DiskFile file, std::uint64_t offset) {
+    if (!has_new()) {
+      description_ = trouble_at(file, offset, 0,
+                                "the volume returns zeros or nothing in place of earlier writes. A "
+                                "server waits ten minutes for them, then continues without them");
+    }
+  }
+
   std::uint32_t accepted_segment_ = 0;
   std::uint32_t last_segment_ = 0;
   std::uint64_t synced_frames_ = 0;
-  std::optional<Place> first_new_;
+  std::string description_;
   bool waits_ = false;
+  bool has_zeroed_superblock_ = false;
   bool has_exact_sizes_ = false;
 };
 

@@ -74,7 +74,7 @@ void Recovery::take(const DiskDone& done, std::vector<StoreEvent>& events) {
 void Recovery::fail(const std::string& text, std::vector<StoreEvent>& events, StoreFault fault) {
   state_ = State::failed;
   const std::string cause = damage().empty() ? "" : damage() + ". As a result, ";
-  events.push_back(StoreFailed{holes_.must_wait() ? holes_.describe() : cause + text, fault});
+  events.push_back(StoreFailed{holes_.must_wait() ? holes_.description() : cause + text, fault});
 }
 
 // ---- what there is ------------------------------------------------------------------------------
@@ -98,7 +98,9 @@ void Recovery::on_listing(const DiskDone& done, std::vector<StoreEvent>& events)
 
 void Recovery::on_superblock(const DiskDone& done, std::vector<StoreEvent>& events) {
   Superblock found;
-  if (found.read(done.bytes.view()) && found.generation > known_.generation) {
+  if (!found.read(done.bytes.view())) {
+    holes_.examine_superblock(done.bytes.view());
+  } else if (found.generation > known_.generation) {
     known_ = found;
   }
   if (--superblocks_asked_ == 0) {
@@ -130,8 +132,11 @@ void Recovery::begin_survey(std::vector<StoreEvent>& events) {
   if (known_.generation == 0) {
     known_.identity = settings_.identity;
   }
-  state_ = State::surveying;
   holes_.start(known_, settings_);
+  if (holes_.must_wait()) {
+    return;
+  }
+  state_ = State::surveying;
   survey_.start(std::exchange(segments_, {}), known_, settings_);
   end_survey(events);
 }

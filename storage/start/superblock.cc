@@ -23,9 +23,6 @@ bool is_gone(const SegmentUse& use, const Journal& journal) {
 }
 
 std::string write_extension(const Superblock& superblock) {
-  if (!superblock.is_append_only && superblock.hole_segment == 0) {
-    return {};
-  }
   Record head;
   head.kind = RecordKind::superblock;
   head.term = superblock.is_append_only ? 1 : 0;
@@ -86,6 +83,7 @@ bool Superblock::read(std::string_view bytes) {
   version = head.term;
   identity = head.log;
   number = head.sequence;
+  is_append_only = bytes.size() != file_bytes;  // unless the extension tells
   read_extension(bytes.substr(head_bytes + body.size()), *this);
   PackReader reader(body);
   newest_log = reader.number();

@@ -128,9 +128,6 @@ void Survey::on_name(std::string_view bytes) {
   constexpr std::size_t made_ahead = 2;
   Record head;
   is_blank_ = is_blank_ && (append_only_ ? bytes.empty() : is_zero(bytes));
-  if (append_only_ && has_zero_header(bytes.substr(0, head_bytes))) {
-    holes_.note({segment(), 0});
-  }
   if (bytes.size() >= head_bytes && read_head(bytes.data(), head, {segment(), 0}, 0) &&
       head.kind == RecordKind::segment) {
     identity_ = head.log;

@@ -107,6 +107,55 @@ TEST(AppendOnly, a_missing_segment_that_no_superblock_lists_yet_is_noticed) {
   EXPECT_TRUE(world.is_refused());
 }
 
+StoreSettings waiting_for_holes(StoreSettings settings = append_only()) {
+  settings.waits_for_holes = true;
+  return settings;
+}
+
+void expect_a_refusal_without_changes(StoreWorld& world) {
+  const std::uint64_t size = world.disk().size_of(first_segment);
+  world.expect_damage();
+  world.crash(false, 0);
+  EXPECT_TRUE(world.is_refused());
+  EXPECT_EQ(world.disk().size_of(first_segment), size);
+}
+
+TEST(Holes, zeros_at_the_end_count_even_if_the_superblocks_are_those_of_an_earlier_release) {
+  StoreWorld world(1, waiting_for_holes());
+  world.open();
+  publish(world, 3);
+  world.disk().overwrite(first_segment, world.disk().size_of(first_segment), std::string(96, '\0'));
+  for (const DiskFile file : world.disk().files()) {
+    if (file.kind == DiskFileKind::superblock) {
+      world.disk().truncate(file, world.disk().size_of(file) - head_bytes);
+    }
+  }
+  expect_a_refusal_without_changes(world);
+}
+
+TEST(Holes, superblocks_of_zeros_count) {
+  StoreWorld world(1, waiting_for_holes());
+  world.open();
+  publish(world, 3);
+  for (const DiskFile file : world.disk().files()) {
+    if (file.kind == DiskFileKind::superblock) {
+      world.disk().overwrite(file, 0, std::string(world.disk().size_of(file), '\0'));
+    }
+  }
+  expect_a_refusal_without_changes(world);
+}
+
+TEST(Holes, preallocated_segments_do_not_count_after_any_change_of_mode) {
+  StoreWorld world(1, waiting_for_holes(small_store()));
+  world.open();
+  for (std::uint64_t round = 1; round <= 6; ++round) {
+    publish(world, 1);
+    world.switch_mode();
+    world.crash(false, 0);
+    expect_after_restart(world, round);
+  }
+}
+
 TEST(AppendOnly, a_flipped_bit_is_corrected_in_reads_and_then_by_compaction) {
   StoreWorld world(1, append_only());
   world.save_when_wanted();

@@ -280,6 +280,26 @@ TEST_F(Outage, a_segment_that_is_missing_after_an_outage_counts_as_damage_after_
   EXPECT_TRUE(has(stage.document("/healthz", ""), "JetStream has stopped"));
 }
 
+// Recovery reaches the bad sector only once it has accepted the hole.
+TEST_F(Outage, the_waits_for_a_hole_and_for_a_bad_sector_behind_it_end) {
+  constexpr DiskFile segment{DiskFileKind::segment, 1};
+  stage.ask("F.x", std::string(2000, 'h'));
+  for (int count = 0; count < 40; ++count) {
+    stage.ask("F.x", std::string(60'000, 'x'));
+  }
+  stage.ask("F.x", "on a bad sector");
+  begin_outage();
+  const std::size_t at = disk().read(segment, 0, disk().size_of(segment)).find("hhhh");
+  disk().overwrite(segment, at, std::string(1024, '\0'));
+  disk().overwrite(segment, disk().size_of(segment) - 16, std::string(16, '\0'));  // its footer
+  disk().fail_reads(DiskStatus::failed, "on a bad sector");
+  disk().set_outage(false);
+  wait(590);
+  EXPECT_TRUE(has(stage.document("/healthz", ""), "the volume returns zeros"));
+  wait(700);
+  EXPECT_TRUE(has(stage.document("/healthz", ""), "JetStream has stopped"));
+}
+
 TEST_F(Outage, a_directory_that_comes_back_empty_is_not_taken_for_a_new_store) {
   begin_outage();
   const SimDisk complete = disk();
