@@ -233,6 +233,7 @@ void ConsumerHost::on_configured() {
 void ConsumerHost::begin_serving() {
   searched_to_ = 0;
   on_configured();
+  bool has_vouched = false;
   if (PackReader reader(consumer_->handover()); !reader.is_done()) {
     pulls_.read_pin(reader);
     feed_.pacer().read(reader, now());
@@ -240,12 +241,13 @@ void ConsumerHost::begin_serving() {
         idle > Duration() && !has_client()) {
       inactivity_.on_activity(now() - std::min(idle, config().inactive_threshold), false);
     }
+    has_vouched = !reader.is_done() && reader.number() == 1;
   }
   if (!consumer_->endless_pulls().empty()) {
     endless_ = std::make_unique<EndlessPulls>(context_, home_, *consumer_, pulls_);
   }
   if (home_.log().has_followers()) {
-    push_.take_over(!consumer_->handover().empty());
+    push_.take_over(has_vouched);
     on_resume();
   }
   feed_.first_values().restart_timer();
@@ -288,6 +290,7 @@ void ConsumerHost::hand_over() {
     pulls_.write_pin(writer);
     feed_.pacer().write(writer, now());
     writer.number(static_cast<std::uint64_t>(idle.nanoseconds));
+    writer.number(push_.must_vouch() ? 1 : 0);
     acks_.record({ConsumerEvent::Kind::handed_over, 0, 0, state});
     agenda_.activate(consumer_->number());  // pump() withdraws it if the transfer fails
   }

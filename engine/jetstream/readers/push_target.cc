@@ -140,7 +140,10 @@ void PushTarget::take_over(bool has_vouched) {
                       : Instant::never();
 }
 
-bool PushTarget::must_vouch() { return is_ordered_and_recent() && !may_have_lost_delivery(); }
+bool PushTarget::must_vouch() {
+  return is_ordered_and_recent() && !follows_lost_leader_ &&
+         context_.accounts.links().silent_at() < delivered_at_;
+}
 
 // Some clients take a heartbeat as proof that they have everything, and recreate an ordered
 // consumer after at most four intervals without one. Others need its sequence. See ADR 121.
