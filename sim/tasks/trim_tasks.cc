@@ -236,7 +236,9 @@ void end_a_fast_batch_with_a_rollup(TaskWorld& world) {
   slow_down_disks(world);
   world.send({"A.sensor.0", "batch.id.10.fail.1.2.$FI", with_headers("Nats-Rollup: sub"), "x"});
   world.eventually(seconds(30), "a batch is not confirmed", [&world] {
+    world.send({"A.ping", "batch.id.10.fail.1.4.$FI", {}, {}});
     return std::ranges::any_of(world.take_received(), [](const Frame& frame) {
+      require(!mentions(frame.payload(), "error"), "an error overtakes the end of a stored batch");
       return mentions(frame.payload(), R"("count":1)");
     });
   });

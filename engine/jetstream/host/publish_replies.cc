@@ -83,6 +83,15 @@ void PublishReplies::refuse(std::string_view reply, const ApiError& error) {
     context_.post.send(host_.account(), reply, text);
     return;
   }
+  if (error.error_code == api_errors::batch_id_unknown.error_code &&
+      !host_.stream().trims().empty()) {
+    // The batch may have ended. Its client would take this for the outcome; see confirm_batch().
+    if (host_.admits_trim_waiters()) {
+      const auto done = [this, to = std::string(reply), text](std::uint64_t) { answer(to, text); };
+      host_.after_trim(host_.stream().trims().back(), done, reply.size() + text.size());
+    }
+    return;
+  }
   answer(reply, text);
 }
 
