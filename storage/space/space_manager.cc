@@ -265,8 +265,11 @@ SpacePressure SpaceManager::pressure() const {
   pressure.is_ledger_large = ledger_.memory_bytes() > settings_.ledger_bytes;
   if (is_full()) {
     const bool has_next_segment = !settings_.append_only && !journal_.is_full();
+    const std::uint64_t free = free_bytes() + reserve_.bytes();
+    // A copy that exceeds that segment competes with the preallocation of the one after it.
+    const std::uint64_t segment = settings_.segment_bytes;
     pressure.writable =
-        free_bytes() + reserve_.bytes() + (has_next_segment ? settings_.segment_bytes : 0);
+        std::max(free, has_next_segment ? segment + std::min(free, segment / 4) : 0);
   }
   return pressure;
 }
