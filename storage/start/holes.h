@@ -15,6 +15,7 @@
 #include "storage/journal/trouble.h"
 #include "storage/journal/zero_reads.h"
 #include "storage/ledger/record.h"
+#include "storage/ledger/segment_table.h"
 #include "storage/start/superblock.h"
 
 namespace rubus {
@@ -23,17 +24,19 @@ class Holes {
  public:
   // Before start(), for a superblock file that holds no valid superblock.
   void examine_superblock(std::string_view bytes) {
-    has_zeroed_superblock_ |= has_zero_header(bytes);
+    has_corrupt_superblock_ |= !bytes.empty() && !has_zero_header(bytes);
   }
 
-  void start(const Superblock& known, const StoreSettings& settings) {
+  void start(const Superblock& known, const SegmentTable& segments, const StoreSettings& settings) {
     accepted_segment_ = known.hole_segment;
     synced_frames_ = settings.synced_frames;
     waits_ = settings.waits_for_holes;
     // A segment that was written in place always ends in zeros.
-    has_exact_sizes_ = settings.append_only && (known.generation == 0 || known.is_append_only);
-    // Without a superblock, a segment of zeros before a gap would pass for an empty one.
-    if (known.generation == 0 && has_zeroed_superblock_) {
+    has_exact_sizes_ =
+        settings.append_only && known.is_append_only.value_or(!ends_at_a_page(segments));
+    // No segment is written before the first superblock. Without one, a segment of zeros before a
+    // gap would pass for an empty one.
+    if (known.generation == 0 && segments.file_bytes() > 0 && !has_corrupt_superblock_) {
       note_new({DiskFileKind::superblock, 0}, 0);
     }
   }
@@ -66,11 +69,21 @@ class Holes {
   std::uint32_t last_segment() const { return last_segment_; }  // with a hole that stays; 0: none
 
  private:
+  // As a preallocated segment does, unless the store is very small.
+  static bool ends_at_a_page(const SegmentTable& segments) {
+    std::uint64_t last_bytes = 0;
+    for (const auto& [number, use] : segments.all()) {
+      last_bytes = use.file_bytes > 0 ? use.file_bytes : last_bytes;
+    }
+    return last_bytes % 4096 == 0;
+  }
+
   void note_new(DiskFile file, std::uint64_t offset) {
     if (!has_new()) {
-      description_ = trouble_at(file, offset, 0,
-                                "the volume returns zeros or nothing in place of earlier writes. A "
-                                "server waits ten minutes for them, then continues without them");
+      description_ =
+          trouble_at(file, offset, 0,
+                     "the volume returns zeros or nothing in place of earlier writes. "
+                     "After an outage or on a network volume, a server waits ten minutes for them");
     }
   }
 
@@ -79,7 +92,7 @@ class Holes {
   std::uint64_t synced_frames_ = 0;
   std::string description_;
   bool waits_ = false;
-  bool has_zeroed_superblock_ = false;
+  bool has_corrupt_superblock_ = false;
   bool has_exact_sizes_ = false;
 };
 

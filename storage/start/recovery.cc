@@ -132,7 +132,7 @@ void Recovery::begin_survey(std::vector<StoreEvent>& events) {
   if (known_.generation == 0) {
     known_.identity = settings_.identity;
   }
-  holes_.start(known_, settings_);
+  holes_.start(known_, ledger_.segments(), settings_);
   if (holes_.must_wait()) {
     return;
   }

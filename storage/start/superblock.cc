@@ -25,7 +25,7 @@ bool is_gone(const SegmentUse& use, const Journal& journal) {
 std::string write_extension(const Superblock& superblock) {
   Record head;
   head.kind = RecordKind::superblock;
-  head.term = superblock.is_append_only ? 1 : 0;
+  head.term = superblock.is_append_only.value_or(false) ? 1 : 0;
   head.index = superblock.generation;
   head.sequence = superblock.hole_segment;
   std::string bytes(head_bytes, '\0');
@@ -83,7 +83,9 @@ bool Superblock::read(std::string_view bytes) {
   version = head.term;
   identity = head.log;
   number = head.sequence;
-  is_append_only = bytes.size() != file_bytes;  // unless the extension tells
+  if (bytes.size() == file_bytes) {
+    is_append_only = false;  // unless the extension tells otherwise
+  }
   read_extension(bytes.substr(head_bytes + body.size()), *this);
   PackReader reader(body);
   newest_log = reader.number();
@@ -181,7 +183,8 @@ void SuperblockPair::write(const Journal& journal, Ledger& ledger) {
   next.identity = journal.identity();
   next.number = journal.durable_number();
   next.newest_log = ledger.newest_log();
-  next.is_append_only = journal.settings().append_only;
+  const bool append_only = journal.settings().append_only;
+  next.is_append_only = append_only;
   next.hole_segment = hole_segment_;
   for (auto& [segment, use] : ledger.segments().all()) {
     if (Place{segment, 0} >= journal.durable_end() || next.number == 0) {
@@ -198,12 +201,12 @@ void SuperblockPair::write(const Journal& journal, Ledger& ledger) {
   }
   const DiskFile file = file_of(next.generation);
   bytes_ = next.write();
-  if (next.is_append_only && std::exchange(exists_[file.number], false)) {
+  if (append_only && std::exchange(exists_[file.number], false)) {
     disk_.remove(file);
   }
   is_creating_ = !exists_[file.number];
   if (is_creating_) {
-    writing_ = disk_.create(file, next.is_append_only ? 0 : file_bytes);
+    writing_ = disk_.create(file, append_only ? 0 : file_bytes);
   } else {
     write_bytes();
   }

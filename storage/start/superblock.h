@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,7 +39,7 @@ struct Superblock {
   std::uint64_t newest_log = 0;
   std::vector<Range> segments;
   // These two are in a second record, which releases up to 0.2.0 neither write nor read.
-  bool is_append_only = false;
+  std::optional<bool> is_append_only;
   std::uint32_t hole_segment = 0;  // the last in which recovery has accepted a hole
 
   std::string write() const;

@@ -107,7 +107,8 @@ TEST(AppendOnly, a_missing_segment_that_no_superblock_lists_yet_is_noticed) {
   EXPECT_TRUE(world.is_refused());
 }
 
-StoreSettings waiting_for_holes(StoreSettings settings = append_only()) {
+StoreSettings waiting_for_holes() {
+  StoreSettings settings = append_only();
   settings.waits_for_holes = true;
   return settings;
 }
@@ -120,39 +121,60 @@ void expect_a_refusal_without_changes(StoreWorld& world) {
   EXPECT_EQ(world.disk().size_of(first_segment), size);
 }
 
+void for_superblocks(StoreWorld& world, const auto& change) {
+  for (const DiskFile file : world.disk().files()) {
+    if (file.kind == DiskFileKind::superblock) {
+      change(file);
+    }
+  }
+}
+
+// Leaves them as an earlier release writes them.
+void remove_superblock_extensions(StoreWorld& world) {
+  for_superblocks(world, [&disk = world.disk()](DiskFile file) {
+    const std::string bytes = disk.read(file, 0, disk.size_of(file));
+    Record head;
+    ASSERT_TRUE(read_head(bytes.data(), head, {}, 0));
+    disk.overwrite(file, head_bytes + head.size, std::string(head_bytes, '\0'));
+  });
+}
+
 TEST(Holes, zeros_at_the_end_count_even_if_the_superblocks_are_those_of_an_earlier_release) {
   StoreWorld world(1, waiting_for_holes());
   world.open();
   publish(world, 3);
   world.disk().overwrite(first_segment, world.disk().size_of(first_segment), std::string(96, '\0'));
-  for (const DiskFile file : world.disk().files()) {
-    if (file.kind == DiskFileKind::superblock) {
-      world.disk().truncate(file, world.disk().size_of(file) - head_bytes);
-    }
-  }
+  remove_superblock_extensions(world);
   expect_a_refusal_without_changes(world);
 }
 
-TEST(Holes, superblocks_of_zeros_count) {
-  StoreWorld world(1, waiting_for_holes());
-  world.open();
-  publish(world, 3);
-  for (const DiskFile file : world.disk().files()) {
-    if (file.kind == DiskFileKind::superblock) {
-      world.disk().overwrite(file, 0, std::string(world.disk().size_of(file), '\0'));
-    }
+TEST(Holes, superblocks_count_that_are_zeros_or_empty) {
+  for (const bool are_empty : {false, true}) {
+    StoreWorld world(1, waiting_for_holes());
+    world.open();
+    publish(world, 3);
+    for_superblocks(world, [are_empty, &disk = world.disk()](DiskFile file) {
+      are_empty ? disk.truncate(file, 0)
+                : disk.overwrite(file, 0, std::string(disk.size_of(file), '\0'));
+    });
+    expect_a_refusal_without_changes(world);
   }
-  expect_a_refusal_without_changes(world);
 }
 
 TEST(Holes, preallocated_segments_do_not_count_after_any_change_of_mode) {
-  StoreWorld world(1, waiting_for_holes(small_store()));
-  world.open();
-  for (std::uint64_t round = 1; round <= 6; ++round) {
-    publish(world, 1);
-    world.switch_mode();
-    world.crash(false, 0);
-    expect_after_restart(world, round);
+  for (const bool is_earlier_release : {false, true}) {
+    StoreWorld world(1, waiting_for_holes());
+    world.open();
+    for (std::uint64_t round = 1; round <= 6; ++round) {
+      publish(world, 1);
+      world.settle();
+      if (is_earlier_release) {
+        remove_superblock_extensions(world);
+      }
+      world.switch_mode();
+      world.crash(false, 0);
+      expect_after_restart(world, round);
+    }
   }
 }
 

@@ -89,6 +89,8 @@ void PublishReplies::refuse(std::string_view reply, const ApiError& error) {
     if (host_.admits_trim_waiters()) {
       const auto done = [this, to = std::string(reply), text](std::uint64_t) { answer(to, text); };
       host_.after_trim(host_.stream().trims().back(), done, reply.size() + text.size());
+    } else {
+      context_.drops.add(host_.account().name(), host_.stream().config().name, error.description);
     }
     return;
   }
