@@ -221,7 +221,8 @@ void SimDisk::end_at_first_loss(DiskFile name,
   for (const auto& [number, page] : written) {
     const std::string kept = read(name, number * page_bytes, page_bytes);
     const auto lost = std::ranges::mismatch(kept, page).in1;
-    if (has_exact_sizes_ && lost != kept.end()) {
+    // Other old bytes than zeros mean that planted damage was undone, not an append.
+    if (has_exact_sizes_ && lost != kept.end() && *lost == '\0') {
       shorten(name, number * page_bytes + static_cast<std::uint64_t>(lost - kept.begin()));
       return;
     }

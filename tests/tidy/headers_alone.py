@@ -41,7 +41,7 @@ _PROVIDES = {
     "iosfwd": "ostream istream",
     "iostream": "ostream istream cout cerr",
     "istream": "istream",
-    "iterator": "bidirectional_iterator_tag make_move_iterator next prev",
+    "iterator": "back_inserter bidirectional_iterator_tag make_move_iterator next prev",
     "limits": "numeric_limits",
     "list": "list",
     "map": "map multimap",
