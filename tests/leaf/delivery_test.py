@@ -60,7 +60,8 @@ class SiteCase(LeafCase, StreamCase):
 
     def count_copies(self, publisher, subject, subscribers, expected):
         """Publishes until the way is open, and then ten messages, each of which must arrive as
-        often as expected. A last message shows that all copies before it have arrived."""
+        often as expected. A last message shows that all copies before it have arrived. The payloads
+        are new, because copies for other subscribers may outlast an earlier call."""
         def arrived(payload):
             return sum(message.payload == payload
                        for each in subscribers for message in each.sync().inbox)
@@ -74,11 +75,12 @@ class SiteCase(LeafCase, StreamCase):
                 return False
 
         sp.wait_until(is_open, f"{subject} to arrive")
-        for number in range(10):
-            publisher.pub(subject, str(number))
-        sp.wait_until(lambda: all(arrived(b"%d" % n) >= expected for n in range(10)), "ten copies")
+        payloads = [b"%d of %d" % (number, time.monotonic_ns()) for number in range(10)]
+        for payload in payloads:
+            publisher.pub(subject, payload)
+        sp.wait_until(lambda: all(arrived(each) >= expected for each in payloads), "ten copies")
         sp.wait_until(is_open, f"{subject} to arrive again")
-        self.assertEqual([arrived(b"%d" % number) for number in range(10)], [expected] * 10)
+        self.assertEqual([arrived(each) for each in payloads], [expected] * 10)
 
 
 class Imports(SiteCase):
@@ -230,7 +232,6 @@ class Groups(SiteCase):
         reload('"t.>"', '"other.>"')
         sp.wait_until(lambda: publisher.pub("t.x").sync() and hidden.sync().take(), "a message")
         reload('"other.>"', '"t.>"')
-        worker.sync().take()
         self.count_copies(publisher, "t.x", [worker], 1)
 
     def test_a_group_that_wants_both_names_of_a_mapped_message_gets_one(self):
@@ -255,7 +256,6 @@ class Groups(SiteCase):
             wait_interest(subscriber, publisher)
             wait_interest(subscriber, house[2].connect("A"))
         self.count_copies(publisher, "t.a", workers, 1)
-        reader.sync().take()
         self.count_copies(publisher, "t.a", [reader], 1)
 
     def test_a_mapping_follows_the_hub_although_a_detour_leads_back_there(self):
@@ -276,7 +276,6 @@ class Groups(SiteCase):
         (plain,) = self.house(hub, self.PLAIN, "A")
         worker = plain.connect("A").sub("t.x", "1", "crew")
         for node, account in itertools.product((hub, cycle), "AB"):
-            worker.sync().take()
             self.count_copies(node.connect(account), "t.x", [worker], 1)
 
     def test_the_imports_of_two_leaves_serve_a_group_of_the_hub_once(self):
@@ -291,8 +290,6 @@ class Groups(SiteCase):
                 publisher = node.connect("A")
                 if node is not hub and has_member_beside_publisher:
                     wait_interest(workers[1], publisher)
-                for worker in workers:
-                    worker.sync().take()
                 self.count_copies(publisher, "t.x", workers, 1)
 
     def test_the_imports_of_two_leaf_clusters_serve_a_group_of_the_hub_once(self):
@@ -303,7 +300,6 @@ class Groups(SiteCase):
         first, second = (self.house(hub, self.A_TO_B, "AB", 2, name) for name in ("one", "two"))
         for node in (hub, *first, second[1]):
             for subscriber, copies in ((reader, 2), (worker, 1)):
-                subscriber.sync().take()
                 self.count_copies(node.connect("A"), "t.x", [subscriber], copies)
 
     def test_a_leaf_that_repeats_an_import_in_another_way_adds_no_copy_for_a_group(self):
@@ -319,7 +315,6 @@ class Groups(SiteCase):
                 for account in "AB":
                     wait_interest(hub.connect(account), node.connect(account))
                     wait_interest(node.connect(account), hub.connect(account))
-            worker.sync().take()
             self.count_copies(hub.connect("A"), "t.x", [worker], 1)
 
     def test_a_group_at_the_start_of_a_cycle_adds_no_copy_for_a_subscriber_of_the_hub(self):
@@ -344,7 +339,6 @@ class Groups(SiteCase):
                 wait_interest(node.connect(account), hub.connect(account))
                 wait_interest(hub.connect(account), node.connect(account))
         for subscriber in (*workers, reader):
-            subscriber.sync().take()
             self.count_copies(publisher, "t.x", [subscriber], 1)
 
     def test_a_mapped_message_reaches_a_group_of_the_hub_through_the_imports_of_two_leaves(self):
@@ -386,7 +380,6 @@ class Groups(SiteCase):
         at_hub = hub.connect("A").sub("new", "1", "crew")
         for node in house:
             wait_interest(at_hub, node.connect("A"))
-        worker.sync().take()
         self.count_copies(hub.connect("A"), "old", [worker, at_hub], 1)
 
 
