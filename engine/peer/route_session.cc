@@ -316,7 +316,10 @@ bool RouteSession::outlasts_silence() {
 void RouteSession::on_namesake() {
   if (silence_.is_quiet()) {
     silence_.suspect();
-    on_peer_returned();
+    if (is_suspect()) {
+      silence_.hurry(true);
+      arm_ping_timer();
+    }
   }
 }
 
@@ -340,7 +343,7 @@ void RouteSession::on_member_link_closed(bool was_silent) {
 
 void RouteSession::on_peer_returned() {
   if (is_suspect()) {
-    silence_.hurry();
+    silence_.hurry(false);
     arm_ping_timer();
   }
 }

@@ -123,6 +123,10 @@ void RouteSession::greet_member(RouteInfo info) {
     return;
   }
   beside->on_peer_returned();
+  if (beside->is_suspect()) {  // after the greeting, the peer would take the refusal for a frame
+    close("the route between the two servers is still silent", false);
+    return;
+  }
   info_ = std::move(info);
   RouteConnect connect = own_connect();
   connect.server_name = context_.step.options->identity.server_name;

@@ -14,6 +14,8 @@ constexpr Duration watch_silence_max = seconds(4);
 constexpr Duration watch_pause_max = milliseconds(400);
 // Long enough for TCP to retransmit a PING twice.
 constexpr Duration paused_peer_check_interval = seconds(1);
+// TCP retransmits for the fourth time after about 3 s, and for the fifth only after 6 s.
+constexpr Duration short_backoff_max = milliseconds(3500);
 constexpr Duration paused_peer_max = seconds(30);
 constexpr Duration slow_link_byte_time = microseconds(80);  // 100 kbit/s
 
@@ -55,9 +57,10 @@ void SilenceWatch::on_pong() {
 
 void SilenceWatch::suspect() { is_suspect_ = ping_at_ != Instant::never(); }
 
-void SilenceWatch::hurry() {
+void SilenceWatch::hurry(bool is_another_process) {
   ensure(is_suspect_, "only a suspect connection is hurried");
-  hurried_until_ = std::min(hurried_until_, step_.now + watch_pause_max);
+  const Instant resent_at = is_another_process ? step_.now : waiting_since_ + short_backoff_max;
+  hurried_until_ = std::min(hurried_until_, std::max(step_.now + watch_pause_max, resent_at));
 }
 
 Instant SilenceWatch::silent_at() const {

@@ -37,8 +37,9 @@ class SilenceWatch {
   void suspect();
   // True from suspect() until something arrives.
   bool is_suspect() const { return is_suspect_; }
-  // The suspect peer answers on a new connection, so this one must deliver something soon.
-  void hurry();
+  // The suspect peer answers on a new connection, so this one must deliver something soon. After a
+  // short outage it gets the time that TCP needs, unless the peer `is_another_process`.
+  void hurry(bool is_another_process);
 
   // Sends a PING if one is due. Returns false if the peer is silent. `deadline` is the timer's.
   bool on_timer(Instant deadline);
