@@ -151,6 +151,10 @@ class Delivery {
   bool offer_to_all(Account& account, const MessageSource& source, const PublishCommand& publish,
                     const PublishCommand& shown, const MatchResult& wanted);
   static bool is_scoped(const Service& service, std::string_view subject);
+  static bool has_leader(const MatchResult& wanted);
+  bool fan_out_and_refuse(Account& account, const MessageSource& source,
+                          const PublishCommand& publish, const PublishCommand& shown,
+                          const MatchResult& wanted);
   bool pass_to_relay(Account& account, const MessageSource& source, const PublishCommand& publish);
   bool call_services_as_chosen(const MessageSource& source, const PublishCommand& publish,
                                const MatchResult& wanted, const LeaderChoice& choice);

@@ -159,6 +159,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/replicas/scaling_tasks.cc
   tasks/requests/cumulative_ack_tasks.cc
   tasks/requests/deletion_tasks.cc
+  tasks/requests/hiccup_tasks.cc
   tasks/requests/request_burst_tasks.cc
   tasks/requests/steady_traffic_tasks.cc
   tasks/requests/stop_tasks.cc

@@ -507,6 +507,9 @@ bool Delivery::fan_out_as(Account& account, const MessageSource& source,
   if (wanted.has_imported_streams && source.imported_streams == ImportedStreams::due) [[unlikely]] {
     return fan_out_and_store(account, source, publish, shown, wanted);
   }
+  if (source.scope == LeaderScope::here && !has_leader(wanted)) [[unlikely]] {
+    return fan_out_and_refuse(account, source, publish, shown, wanted);
+  }
   // Most messages have one receiver on this shard, and nothing to choose.
   const bool is_local = wanted.peers.empty() && wanted.queues.empty() && source.trace == nullptr;
   bool taken = false;

@@ -1,4 +1,6 @@
 // Delivery: which of this server's JetStream subscriptions a message of some LeaderScope reaches.
+#include <algorithm>
+
 #include "engine/accounts/account.h"
 #include "engine/delivery.h"
 #include "engine/routing/origin_rules.h"
@@ -10,6 +12,26 @@ namespace rubus {
 bool Delivery::is_scoped(const Service& service, std::string_view subject) {
   return service.kind ==
          (is_jetstream_request(subject) ? ServiceKind::jetstream : ServiceKind::stream);
+}
+
+bool Delivery::has_leader(const MatchResult& wanted) {
+  return std::ranges::any_of(wanted.services, [](const Subscription* each) {
+    return each->service->kind == ServiceKind::stream ||
+           each->service->kind == ServiceKind::jetstream;
+  });
+}
+
+// The sender's relay had not heard yet that this server has lost the leadership.
+bool Delivery::fan_out_and_refuse(Account& account, const MessageSource& source,
+                                  const PublishCommand& publish, const PublishCommand& shown,
+                                  const MatchResult& wanted) {
+  MessageSource for_subscribers = source;
+  for_subscribers.scope = LeaderScope::elsewhere;
+  const bool is_taken = fan_out_as(account, for_subscribers, publish, shown, wanted);
+  if (leaders != nullptr) {
+    leaders->on_misdirected(account, publish);
+  }
+  return is_taken;
 }
 
 bool Delivery::call_leader(const MessageSource& source, const PublishCommand& publish,

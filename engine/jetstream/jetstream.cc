@@ -265,16 +265,22 @@ Instant JetStream::wake_at() const {
 bool JetStream::on_message(const Service& service, const MessageSource& source,
                            const PublishCommand& publish) {
   return service.kind == ServiceKind::stream && !is_own(source)
-             ? pass_to_stream(service, publish)
+             ? pass_to_stream(service, source, publish)
              : on_other_message(service, source, publish);
 }
 
-bool JetStream::pass_to_stream(const Service& service, const PublishCommand& publish) {
+bool JetStream::pass_to_stream(const Service& service, const MessageSource& source,
+                               const PublishCommand& publish) {
   StreamHost* const home = streams_.find(service.number);
   if (home == nullptr || home->is_ended()) {
     return false;
   }
-  home->on_publish(publish);
+  // What a stream import brings can have the scope `only` at several servers. Its reply subject is
+  // restricted.
+  PublishCommand marked = publish;
+  marked.is_addressed = source.scope == LeaderScope::here ||
+                        (source.scope == LeaderScope::only && !publish.origin.is_reply_restricted);
+  home->on_publish(marked);
   return true;
 }
 
@@ -334,7 +340,7 @@ void JetStream::keep_own(const Service& service, const PublishCommand& publish, 
 bool JetStream::serve(const Service& service, const MessageSource& source,
                       const PublishCommand& publish, std::string_view sender) {
   if (service.kind == ServiceKind::stream) {
-    return pass_to_stream(service, publish);
+    return pass_to_stream(service, source, publish);
   }
   AccountStreams* const streams = streams_.find_account(*service.account);
   ensure(streams != nullptr, "an account that is listened for is known");

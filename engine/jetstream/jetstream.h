@@ -129,7 +129,8 @@ class JetStream {
   void run_index();
   void on_stream_changed(LogId log);
 
-  bool pass_to_stream(const Service& service, const PublishCommand& publish);
+  bool pass_to_stream(const Service& service, const MessageSource& source,
+                      const PublishCommand& publish);
   bool on_other_message(const Service& service, const MessageSource& source,
                         const PublishCommand& publish);
   bool serve(const Service& service, const MessageSource& source, const PublishCommand& publish,

@@ -244,6 +244,7 @@ void Publisher::publish_now(const StateMessage& message) {
                          static_cast<std::uint32_t>(size),
                          true,
                          false,
+                         false,
                          message.origin,
                          {},
                          body.view(),

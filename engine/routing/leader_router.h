@@ -38,6 +38,8 @@ struct LeaderRouter {
       choose;
   // A route has brought a message that may answer a pull request.
   std::function<void(const Account&, const PublishCommand&)> on_routed_answer;
+  // A route has brought a message for a leader, and this server is none.
+  std::function<void(Account&, const PublishCommand&)> on_misdirected;
   // The argument of a LEADER line that names no scope. Returns false if it is malformed.
   std::function<bool(PeerLink&, std::string_view)> on_notice;
   std::function<void(const PeerLink&)> on_route_closed;

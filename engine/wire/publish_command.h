@@ -19,6 +19,7 @@ struct PublishCommand {
   std::uint32_t total_size = 0;  // headers and payload, without the CRLF
   bool has_headers = false;      // HPUB with a header size above 0
   bool same_subject = false;     // as the publish before on this connection
+  bool is_addressed = false;     // for a stream: no other leader gets it; see ADR 187
   MessageOrigin origin;          // the default has the least authority
   // "[reply ]size\r\n" or "[reply ]header total\r\n", the sizes as the publisher wrote them.
   std::string_view line_tail;

@@ -101,6 +101,7 @@ std::vector<Task> all_tasks() {
                           steady_traffic_tasks,
                           waiting_worker_tasks,
                           watcher_tasks,
+                          hiccup_tasks,
                           address_tasks,
                           scaling_tasks}) {
     const std::vector<Task> tasks = list();

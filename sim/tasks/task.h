@@ -46,6 +46,7 @@ std::vector<Task> fairness_tasks();
 std::vector<Task> feature_tasks();
 std::vector<Task> batch_handover_tasks();
 std::vector<Task> flush_tasks();
+std::vector<Task> hiccup_tasks();
 std::vector<Task> leader_tasks();
 std::vector<Task> memory_tasks();
 std::vector<Task> mqtt_listing_tasks();

@@ -265,6 +265,23 @@ class LeaderChange(StreamCase):
                          [b"without a reply", b"with"])
         self.assertEqual(self.ask(self.admin, "CONSUMER.INFO.S.C")["num_pending"], 1)
 
+    def test_a_leader_that_is_replaced_during_a_pause_answers_every_publish(self):
+        leader, home, _ = self.start()
+        self.publish(self.admin, "s.x", "first")
+        client = home.connect(no_responders=True, headers=True).sub("answer.*").sync()
+        leader.server.signal(signal.SIGSTOP)
+        self.addCleanup(leader.server.signal, signal.SIGCONT)
+        for number in range(100):
+            client.pub("s.x", str(number), reply=f"answer.{number}")
+        client.sync()
+        sp.wait_until(lambda: self.leader(self.admin) is not leader, "another leader")
+        leader.server.signal(signal.SIGCONT)
+        answers = [client.message() for _ in range(100)]
+        self.assertEqual(len({each.subject for each in answers}), 100)
+        acknowledged = {json.loads(each.payload)["seq"]: each.subject.removeprefix("answer.")
+                        for each in answers if b"NATS/1.0 503" not in each.headers}
+        self.assertEqual(self.read_all(self.admin), {1: "first", **acknowledged})
+
     def test_pulls_on_one_inbox_keep_the_sum_of_their_remainders_through_a_crash(self):
         leader, home, _ = self.start()
         reader = self.waiting_pull(home.connect(), batch=4, max_bytes=10**6, expires=10**9)

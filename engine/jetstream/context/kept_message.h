@@ -15,10 +15,15 @@ struct KeptMessage {
   Slice body;  // with its end of line
   std::uint32_t header_size = 0;
   MessageOrigin origin;
+  bool is_addressed = false;
 
   static KeptMessage copy_of(BlockPool& pool, const PublishCommand& publish) {
-    return {std::string(publish.subject), std::string(publish.reply),
-            Slice::copy_of(pool, publish.body), publish.header_size, publish.origin};
+    return {std::string(publish.subject),
+            std::string(publish.reply),
+            Slice::copy_of(pool, publish.body),
+            publish.header_size,
+            publish.origin,
+            publish.is_addressed};
   }
   std::size_t size_outside_pool() const {
     return subject.size() + reply.size() + 2 * sizeof(KeptMessage);
@@ -30,6 +35,7 @@ struct KeptMessage {
     publish.subject = subject;
     publish.reply = reply;
     publish.origin = origin;
+    publish.is_addressed = is_addressed;
     publish.body = body.view();
     publish.source = &body;
     publish.header_size = header_size;

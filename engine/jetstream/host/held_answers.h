@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,11 +22,19 @@ namespace rubus {
 
 class HeldAnswers {
  public:
+  struct Answer {
+    std::uint64_t index = 0;
+    // Only if its request may be refused: that wrote no entry up to this index.
+    std::optional<std::uint64_t> wrote_after;
+    std::string_view subject;
+    std::string_view payload;
+  };
+
   // With a `ticket`, the answer also waits for that ReadIndex request.
   [[gnu::always_inline]] void hold(std::uint64_t index, std::string_view subject,
                                    std::string_view payload, std::uint64_t ticket = 0) {
     ensure(empty() || last_index_ <= index, "answers are given in order");
-    const Head head{index, ticket, static_cast<std::uint32_t>(subject.size()),
+    const Head head{index, ticket & ticket_max, 0, static_cast<std::uint32_t>(subject.size()),
                     static_cast<std::uint32_t>(payload.size())};
     const std::size_t begin = std::exchange(end_, end_ + head.bytes());
     if (end_ > text_.size()) [[unlikely]] {
@@ -35,25 +44,49 @@ class HeldAnswers {
     std::memcpy(place, &head, sizeof head);
     put_short_text(put_short_text(place + sizeof head, subject), payload);
     last_index_ = index;
+    last_bytes_ = head.bytes();
     ++size_;
+  }
+  // Directly after hold(): sets Answer::wrote_after, unless it lies far back.
+  void set_wrote_after(std::uint64_t index) {
+    char* const place = text_.data() + end_ - last_bytes_;
+    Head head = head_at(place);
+    if (const std::uint64_t entries = head.index - std::min(index, head.index);
+        entries < span_max) {
+      head.span = (entries + 1) & span_max;
+      std::memcpy(place, &head, sizeof head);
+    }
   }
   bool empty() const { return size_ == 0; }
   std::size_t size() const { return size_; }
   std::size_t bytes() const { return end_ - first_; }
-  // Drops the answers that wait for a later ticket.
-  void drop_unconfirmed(std::uint64_t granted_ticket) {
-    std::string kept;
-    for (std::size_t at = std::exchange(first_, 0); at < end_;) {
+  // Removes the answers that wait for a later ticket, and returns them.
+  HeldAnswers take_unconfirmed(std::uint64_t granted_ticket) {
+    HeldAnswers kept;
+    HeldAnswers taken;
+    for (std::size_t at = first_; at < end_;) {
       const Head head = head_at(text_.data() + at);
-      if (head.ticket <= granted_ticket) {
-        kept.append(text_, at, head.bytes());
-      } else {
-        --size_;
-      }
+      HeldAnswers& to = head.ticket <= granted_ticket ? kept : taken;
+      to.end_ = to.text_.append(text_, at, head.bytes()).size();
+      to.last_index_ = head.index;
+      ++to.size_;
       at += head.bytes();
     }
-    text_.swap(kept);  // an assignment would keep the memory
-    end_ = text_.size();
+    std::swap(*this, kept);  // an assignment would keep the memory
+    return taken;
+  }
+  // `visit(const Answer&)` must not change this.
+  template <class Visit>
+  void for_each(const Visit& visit) const {
+    for (std::size_t at = first_; at < end_;) {
+      const Head head = head_at(text_.data() + at);
+      const char* const subject = text_.data() + at + sizeof head;
+      visit(Answer{head.index,
+                   head.span == 0 ? std::nullopt : std::optional(head.index + 1 - head.span),
+                   {subject, head.subject_size},
+                   {subject + head.subject_size, head.payload_size}});
+      at += head.bytes();
+    }
   }
 
   // Calls say(subject, payload) for those that hang on entries up to `index`. It may call hold().
@@ -85,7 +118,8 @@ class HeldAnswers {
   // The subject and the payload follow it.
   struct Head {
     std::uint64_t index = 0;
-    std::uint64_t ticket = 0;
+    std::uint64_t ticket : 56 = 0;
+    std::uint64_t span : 8 = 0;  // 0: Answer::wrote_after has no value
     std::uint32_t subject_size = 0;
     std::uint32_t payload_size = 0;
 
@@ -94,6 +128,8 @@ class HeldAnswers {
       return index > committed || ticket > granted_ticket;
     }
   };
+  static constexpr std::uint64_t ticket_max = (std::uint64_t{1} << 56U) - 1;
+  static constexpr std::uint64_t span_max = 255;
   static constexpr std::size_t spare_bytes_max = 1024;
   static constexpr std::size_t expected_bytes_max = std::size_t{32} << 10U;
 
@@ -125,6 +161,7 @@ class HeldAnswers {
   std::size_t first_ = 0;  // the answers lie from here to end_
   std::size_t end_ = 0;
   std::size_t size_ = 0;
+  std::size_t last_bytes_ = 0;
   std::size_t last_run_bytes_ = 0;
   std::uint64_t last_index_ = 0;
 };

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/jetstream/readers/status_block.h"
 #include "engine/stream/api_error.h"
 #include "engine/text/json_writer.h"
 
@@ -119,8 +120,13 @@ void PendingReplies::end_round() {
 
 void PendingReplies::on_leadership_lost() {
   if (std::exchange(failed_ticket_, last_ticket_) != last_ticket_) {
-    held_.drop_unconfirmed(granted_ticket_);
+    const HeldAnswers unconfirmed = held_.take_unconfirmed(granted_ticket_);
     release();
+    unconfirmed.for_each([this](const HeldAnswers::Answer& answer) {
+      if (answer.wrote_after == answer.index) {
+        context_.post.send(account_, answer.subject, {}, no_responders_block, {});
+      }
+    });
   }
 }
 

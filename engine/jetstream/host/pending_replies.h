@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "engine/jetstream/context/wait_queue.h"
 #include "engine/jetstream/host/held_answers.h"
@@ -40,6 +41,9 @@ class PendingReplies {
       add_without_entry(reply, text);
     }
   }
+  // Directly after add(). The request wrote no entry up to `index`, and its client may repeat it if
+  // the later ones are lost.
+  void allow_refusal(std::uint64_t index) { held_.set_wrote_after(index); }
   // Gives `get` a turn after each commit, ReadIndex result and timer of the stream. Returns false
   // if too much waits already.
   [[nodiscard]] bool add_get(WaitingStep get);
@@ -61,12 +65,16 @@ class PendingReplies {
   // For a leader that acts without ReadIndex. True if it may have a successor; it must ask again.
   bool may_be_deposed();
 
+  void on_leading() { term_ = log_.term(); }
   void on_commit();
   void on_read_index(ReadTicket ticket, bool is_granted);
   // After the last entry of the round.
   void end_round();
   // Replies that wait only for an entry stay: the next leader may still commit it.
   void on_leadership_lost();
+  // Those replies, before the stream is rebuilt. Their entries are of term().
+  HeldAnswers take_held() { return std::exchange(held_, {}); }
+  std::uint64_t term() const { return term_; }
   // After the metadata has deleted the stream, whose followers confirm nothing any more. Refuses
   // the lookups. The outcome of a request that changes something stays unknown.
   void refuse_held();
@@ -84,6 +92,7 @@ class PendingReplies {
   WaitQueue<WaitingStep> gets_{context_, std::nullopt};
   WaitQueue<WaitingStep> paced_gets_{context_, std::nullopt};
   std::shared_ptr<LargeGets> large_gets_;
+  std::uint64_t term_ = 0;        // of this server's latest leadership
   std::uint64_t sent_index_ = 0;  // no follower has a later entry of this leader
   std::uint64_t last_ticket_ = 0;
   std::uint64_t failed_ticket_ = 0;

@@ -197,18 +197,6 @@ void PublishAdmission::drain_queue() {
   }
 }
 
-void PublishAdmission::drop_queue() {
-  context_.drops.add(host_.account().name(), stream_.config().name,
-                     "this server no longer leads the stream", queue_.size());
-  queue_.clear();
-}
-
-void PublishAdmission::refuse_queue(const ApiError& error) {
-  while (!queue_.empty()) {
-    replies_.refuse(queue_.pop().command().reply, error);
-  }
-}
-
 void PublishAdmission::on_timer() {
   if (host_.serves()) {
     drain_queue();
@@ -222,7 +210,7 @@ void PublishAdmission::on_leadership_lost() {
   atomic_batches_.clear();
   fast_batches_.clear();
   // The new leader may have received them too, so storing them later could duplicate them.
-  drop_queue();
+  replies_.dismiss_all(queue_);
 }
 
 std::string_view PublishAdmission::transformed(std::string_view subject) {
@@ -301,6 +289,7 @@ void PublishAdmission::process(const PublishCommand& publish) {
   }
   const bool is_copy = publish.origin.kind == OriginKind::output && is_republished(publish);
   const std::size_t trims = stream_.trims().size();
+  const PublishReplies::Position before = replies_.position();
   const Result result = is_counter()
                             ? store_increment(message, headers)
                             : validate_and_store(message, headers, source, is_letter || is_copy);
@@ -313,6 +302,7 @@ void PublishAdmission::process(const PublishCommand& publish) {
   const bool may_repeat_rollup = trims > 0 && result.kind == PublishVerdict::Kind::duplicate &&
                                  !headers.rollup.empty() && host_.admits_trim_waiters();
   answer_single(reply, result, stream_.trims().size() > trims || may_repeat_rollup, needs_disk);
+  replies_.allow_refusal(publish, before);
 }
 
 // A large rollup, or its retry, is confirmed when the earlier messages are gone.

@@ -33,7 +33,7 @@ class PublishAdmission {
   };
 
   PublishAdmission(JetStreamContext& context, StreamReplica& host, MessageIdQuota& id_quota);
-  ~PublishAdmission() { drop_queue(); }
+  ~PublishAdmission() { replies_.drop_all(queue_); }
   PublishAdmission(const PublishAdmission&) = delete;
   PublishAdmission& operator=(const PublishAdmission&) = delete;
 
@@ -82,7 +82,7 @@ class PublishAdmission {
   void drain_queue();
   void on_timer();
   void on_leadership_lost();
-  void refuse_queue(const ApiError& error);
+  void refuse_queue(const ApiError& error) { replies_.refuse_all(queue_, error); }
 
  private:
   std::string_view transformed(std::string_view subject);
@@ -97,7 +97,6 @@ class PublishAdmission {
   Result store_increment(const MessageView& message, const PublishHeaders& headers);
   bool reserve_memory(const MessageView& message);
   void enqueue(const PublishCommand& publish);
-  void drop_queue();
   bool search_for_conditions(const PublishCommand& publish);
   bool load_index_for(const PublishCommand& publish);
   bool accepts_publishes() const;

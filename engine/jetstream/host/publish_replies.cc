@@ -1,12 +1,37 @@
 #include "engine/jetstream/host/publish_replies.h"
 
+#include "engine/accounts/request_info.h"
 #include "engine/base/json_reader.h"
 #include "engine/base/scratch_text.h"
 #include "engine/base/text_number.h"
+#include "engine/jetstream/host/fast_batches.h"
 #include "engine/jetstream/host/stream_replica.h"
+#include "engine/jetstream/readers/status_block.h"
+#include "engine/routing/origin_rules.h"
 #include "engine/text/json_writer.h"
+#include "engine/wire/header_read.h"
 
 namespace rubus {
+
+namespace {
+
+constexpr std::string_view not_leading = "this server no longer leads the stream";
+
+// Not the server's own output, a request that a stream records, or a part of an object.
+bool is_client_message(const PublishCommand& publish) {
+  return publish.origin.kind == OriginKind::request && !publish.reply.empty() &&
+         (!publish.subject.starts_with('$') ||
+          !(publish.subject.starts_with("$O.") || is_jetstream_request(publish.subject)));
+}
+
+}  // namespace
+
+bool may_be_repeated(const PublishCommand& publish) {
+  return is_client_message(publish) && !FastBatches::is_for(publish.reply) &&
+         (!publish.has_headers ||
+          (imported_fast_batch_reply(publish).empty() &&
+           header_value(publish.body.substr(0, publish.header_size), "Nats-Batch-Id").empty()));
+}
 
 PublishReplies::PublishReplies(JetStreamContext& context, StreamReplica& host)
     : context_(context), host_(host) {}
@@ -95,6 +120,46 @@ void PublishReplies::refuse(std::string_view reply, const ApiError& error) {
     return;
   }
   answer(reply, text);
+}
+
+void PublishReplies::refuse_all(WaitQueue<KeptMessage>& queue, const ApiError& error) {
+  while (!queue.empty()) {
+    refuse(queue.pop().reply, error);
+  }
+}
+
+void PublishReplies::dismiss_all(WaitQueue<KeptMessage>& queue) {
+  std::size_t dropped = 0;
+  while (!queue.empty()) {
+    const KeptMessage message = queue.pop();
+    if (message.is_addressed && !host_.stream().config().no_ack &&
+        may_be_repeated(message.command())) {
+      context_.post.send(host_.account(), message.reply, {}, no_responders_block, {});
+    } else {
+      ++dropped;
+    }
+  }
+  context_.drops.add(host_.account().name(), host_.stream().config().name, not_leading, dropped);
+}
+
+void PublishReplies::drop_all(WaitQueue<KeptMessage>& queue) {
+  context_.drops.add(host_.account().name(), host_.stream().config().name, not_leading,
+                     queue.size());
+  queue.clear();
+}
+
+PublishReplies::Position PublishReplies::position() const {
+  // The stream's own index leaves out Raft's entries.
+  const StreamLog& log = host_.log();
+  return {log.may_fail_over() ? log.group().log().last().index : log.last(),
+          host_.replies().size()};
+}
+
+void PublishReplies::allow_refusal(const PublishCommand& publish, Position before) {
+  if (publish.is_addressed && host_.replies().size() == before.replies + 1 &&
+      !host_.stream().config().no_ack && is_client_message(publish)) {
+    host_.replies().allow_refusal(before.index);
+  }
 }
 
 }  // namespace rubus

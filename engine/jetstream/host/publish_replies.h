@@ -7,12 +7,17 @@
 #include <string_view>
 
 #include "engine/base/text_number.h"
+#include "engine/jetstream/context/kept_message.h"
+#include "engine/jetstream/context/wait_queue.h"
 #include "engine/stream/api_error.h"
 
 namespace rubus {
 
-struct JetStreamContext;
 class StreamReplica;
+
+// Whether a server that has not executed the publish may answer "no responders", after which
+// clients repeat it. A part of a batch or an object would then be out of order.
+bool may_be_repeated(const PublishCommand& publish);
 
 class PublishReplies {
  public:
@@ -27,6 +32,19 @@ class PublishReplies {
   void confirm_batch(std::string_view reply, std::uint64_t sequence, std::string_view id,
                      std::uint64_t count, bool began_trim);
   void refuse(std::string_view reply, const ApiError& error);
+  void refuse_all(WaitQueue<KeptMessage>& queue, const ApiError& error);
+  // For a former leader. It refuses what no other leader has received, and drops the rest.
+  void dismiss_all(WaitQueue<KeptMessage>& queue);
+  void drop_all(WaitQueue<KeptMessage>& queue);
+
+  // Where the log and the held replies end before a single publish is executed.
+  struct Position {
+    std::uint64_t index = 0;
+    std::size_t replies = 0;
+  };
+  Position position() const;
+  // After that publish. If its entries are lost, it gets a refusal in place of its reply.
+  void allow_refusal(const PublishCommand& publish, Position before);
 
  private:
   void write_ack_prefix();

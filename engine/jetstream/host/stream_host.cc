@@ -56,9 +56,7 @@ void StreamHost::lead() {
     return;
   }
   ensure(!is_busy(), "a replica has applied its log before it leads");
-  replica_.role_ = StreamRole::leader;
-  replica_.led_since_ = context_.step.wall;
-  replica_.inherited_sequence_ = stream().last_sequence();
+  replica_.begin_leading();
   end_replay();  // first, or the next entry would count as part of an incomplete batch
   admission_->fast_batches().take_over(replica_);
   replica_.commits_.catch_up();
@@ -133,8 +131,7 @@ void StreamHost::follow() {
   replica_.role_ = StreamRole::follower;
   replica_.led_since_ = replica_.overdue_at_ = {};
   stop_listening();
-  admission_->on_leadership_lost();
-  replica_.replies().on_leadership_lost();
+  dismiss_publishers();
   replica_.waiters_.clear();
   trimmer_.reset();
   writer().cancel_sweep();
@@ -142,6 +139,11 @@ void StreamHost::follow() {
   if (!replica_.trim_waiters_.empty()) {
     request_index_work();
   }
+}
+
+void StreamHost::dismiss_publishers() {
+  replica_.replies().on_leadership_lost();
+  admission_->on_leadership_lost();
 }
 
 void StreamHost::announce_consumer_deletions() {

@@ -82,6 +82,8 @@ class StreamHost {
   void begin();
   void lead();
   void follow();
+  // The part of follow() that also precedes a rebuild of the stream.
+  void dismiss_publishers();
   // Writes the last entry of a deleted stream whose log is local, and closes it.
   void end();
   void announce_consumer_deletions();

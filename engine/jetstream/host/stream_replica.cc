@@ -61,6 +61,13 @@ void StreamReplica::flush_lazy_entries() {
   }
 }
 
+void StreamReplica::begin_leading() {
+  role_ = StreamRole::leader;
+  led_since_ = context_.step.wall;
+  inherited_sequence_ = stream().last_sequence();
+  replies_.on_leading();
+}
+
 void StreamReplica::answer(std::string_view reply, std::string_view text) {
   if (reply.empty()) {
     return;

@@ -111,6 +111,7 @@ class StreamReplica {
  private:
   friend class StreamHost;
 
+  void begin_leading();
   void answer_without_waiting(std::string_view reply, std::string_view text);
   bool depends_on_removal(const PublishCommand& publish) const;
   bool has_leader_role() const {

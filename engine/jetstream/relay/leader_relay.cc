@@ -116,7 +116,8 @@ LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
   if (target->state != State::open && (is_request || !continues_batch(*target, publish))) {
     return hold(*target, account, source, publish);
   }
-  const LeaderScope scope = is_request ? LeaderScope::here : LeaderScope::any;
+  const bool gets_answer = is_request || (target->acknowledges && !publish.reply.empty());
+  const LeaderScope scope = gets_answer ? LeaderScope::here : LeaderScope::any;
   if (target->link == nullptr) {
     return {LeaderChoice::Kind::local, scope};
   }
@@ -560,6 +561,7 @@ void LeaderRelay::follow_assignment(GroupId group) {
   }
   const bool is_new = find(group) == nullptr;
   Target& target = find_or_add(group);
+  target.acknowledges = !stream->config.no_ack;
   if (target.stand_in.account != nullptr && target.subjects == stream->config.subjects) {
     return;
   }

@@ -113,6 +113,7 @@ class LeaderRelay {
     // Of a stream that the metadata has, unless it is being restored.
     StandIn stand_in;
     StandIn request_stand_in;
+    bool acknowledges = false;
     std::string name;
     std::vector<std::string> subjects;
     std::unique_ptr<StreamSubscriptions> subscriptions;  // null while unavailable

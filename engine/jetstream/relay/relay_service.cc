@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "engine/jetstream/catalogue/catalogue_keeper.h"
+#include "engine/jetstream/host/publish_replies.h"
 #include "engine/jetstream/relay/leader_choice.h"
+#include "engine/jetstream/relay/unsent_messages.h"
 #include "engine/links/peer_links.h"
 #include "engine/peer/peer_link.h"
 
@@ -25,6 +27,11 @@ RelayService::RelayService(JetStreamContext& context, const StreamTable& streams
   };
   router_.on_routed_answer = [this](const Account& account, const PublishCommand& publish) {
     relay_.on_routed_answer(account, publish);
+  };
+  router_.on_misdirected = [this](Account& account, const PublishCommand& publish) {
+    if (may_be_repeated(publish)) {
+      send_no_responders(context_.post, account, publish);
+    }
   };
   router_.on_notice = [this](PeerLink& route, std::string_view text) {
     return on_notice(route, text);

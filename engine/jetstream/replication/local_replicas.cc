@@ -185,6 +185,7 @@ void LocalReplicas::on_stream_changed(LogId log) {
 void LocalReplicas::leave(GroupId group) {
   snapshots.forget(group);
   receiver.forget(group);
+  orphans_.forget(group);
   callbacks_.on_leaving(group);
   streams_.drop(groups_.log_of(group));
   groups_.remove(group);
@@ -474,6 +475,7 @@ void LocalReplicas::apply(GroupId group, const RaftEntry& entry) {
 }
 
 void LocalReplicas::on(CommitAdvanced& news) {
+  orphans_.on_commit(*groups_.find(news.group));
   if (StreamHost* const home = home_of(news.group)) {
     home->on_durable(news.index);
     if (home->log().is_in_memory()) {
@@ -487,6 +489,9 @@ void LocalReplicas::on(CommitAdvanced& news) {
 // What this node acted on as the leader, others never had: the stream is made again from its
 // checkpoint and what is certain behind that.
 void LocalReplicas::make_again(GroupId group) {
+  if (StreamHost* const home = home_of(group)) {
+    orphans_.adopt(*home);
+  }
   const LogId log = groups_.log_of(group);
   streams_.drop(log);
   groups_.use(group)->pause_applying();

@@ -9,6 +9,7 @@
 #include "engine/jetstream/context/checkpoint_pacer.h"
 #include "engine/jetstream/replication/memory/memory_replicas.h"
 #include "engine/jetstream/replication/metadata_snapshots.h"
+#include "engine/jetstream/replication/orphaned_replies.h"
 #include "engine/jetstream/replication/oversized_replicas.h"
 #include "engine/jetstream/replication/replicated_durability.h"
 #include "engine/jetstream/replication/snapshot_desk.h"
@@ -117,6 +118,7 @@ class LocalReplicas {
   CatalogueKeeper& catalogue_;
   const Callbacks callbacks_;
   CheckpointPacer pacer_{context_.step};
+  OrphanedReplies orphans_{context_};
   SortedMap<GroupId, Record> records_;
   SortedSet<GroupId> waiting_;          // includes every group whose record is_waiting()
   SortedSet<GroupId> elected_;          // they wait for CPU time, or must_delay_election()

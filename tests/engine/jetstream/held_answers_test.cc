@@ -49,10 +49,31 @@ TEST(HeldAnswers, an_unconfirmed_answer_delays_later_ones_until_it_is_granted_or
   EXPECT_EQ(sent, "a");
   held.release(2, send, 2);
   EXPECT_EQ(sent, "abc");
-  held.drop_unconfirmed(2);
+  EXPECT_EQ(held.take_unconfirmed(2).size(), 1U);
   held.release(4, send, 4);
   EXPECT_EQ(sent, "abcdf");
   EXPECT_TRUE(held.empty());
+}
+
+TEST(HeldAnswers, remember_where_the_entries_of_a_request_begin) {
+  HeldAnswers held;
+  held.hold(7, "unmarked", "a");
+  held.hold(7, "duplicate", "b", 1);
+  held.set_wrote_after(7);
+  held.hold(9, "rollup", "c");
+  held.set_wrote_after(7);
+  held.hold(900, "far", "d");
+  held.set_wrote_after(9);
+  const auto text_of = [](const HeldAnswers& answers) {
+    std::string text;
+    answers.for_each([&text](const HeldAnswers::Answer& each) {
+      text.append(each.subject).append(each.payload);
+      text.append(each.wrote_after ? std::to_string(*each.wrote_after) : "-");
+    });
+    return text;
+  };
+  EXPECT_EQ(text_of(held.take_unconfirmed(0)), "duplicateb7");
+  EXPECT_EQ(text_of(held), "unmarkeda-rollupc7fard-");
 }
 
 }  // namespace

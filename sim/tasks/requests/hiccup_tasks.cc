@@ -1,0 +1,127 @@
+// A leader is silent for long enough to be replaced, but not for long enough to lose its routes.
+// See ADRs 121 and 187.
+#include <deque>
+#include <set>
+#include <string>
+
+#include "engine/base/text_number.h"
+#include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
+
+namespace rubus::sim {
+namespace {
+
+// A publisher on each node, which waits for nothing and repeats nothing.
+class AsyncPublishers {
+ public:
+  explicit AsyncPublishers(TaskWorld& world) : world_(world) {
+    for (Node& node : world.nodes()) {
+      const std::string name = "async" + number_text(node.number());
+      connections_.emplace_back(world.stage(), node, name, name + ".*");
+    }
+    world.wait(milliseconds(200));
+  }
+
+  void publish_for(Duration time, std::uint64_t burst) {
+    for (const Instant end = world_.now() + time; world_.now() < end;) {
+      for (std::size_t at = 0; at < connections_.size(); ++at) {
+        for (std::uint64_t count = 0; count < burst && connections_[at].has_capacity(); ++count) {
+          publish(at);
+        }
+        connections_[at].flush();
+      }
+      world_.wait(milliseconds(5 + draw(world_, 40)));
+      read();
+    }
+  }
+
+  void require_one_answer_each() {
+    for (const Instant end = world_.now() + seconds(15); !waiting_.empty() && world_.now() < end;) {
+      for (LoadConnection& each : connections_) {
+        each.flush();
+      }
+      world_.wait(milliseconds(50));
+      read();
+    }
+    require(waiting_.empty(), number_text(waiting_.size()) + " publishes got no answer, such as " +
+                                  (waiting_.empty() ? "" : *waiting_.begin()));
+    for (LoadConnection& each : connections_) {
+      each.close();
+    }
+  }
+
+  std::uint64_t stored() const { return sequences_.size(); }
+
+ private:
+  // Duplicates and rollups write fewer and more entries than one.
+  void publish(std::size_t at) {
+    const std::string reply = "async" + number_text(at) + "." + number_text(++sent_);
+    waiting_.insert(reply);
+    if (one_in(world_, 8)) {
+      connections_[at].publish_with_id("S.a", reply, number_text(sent_ / 64), reply);
+    } else if (one_in(world_, 16)) {
+      connections_[at].publish_with_headers("S.b", reply, "Nats-Rollup: sub\r\n", reply);
+    } else {
+      connections_[at].publish("S.a", reply, reply);
+    }
+  }
+
+  void read() {
+    for (LoadConnection& each : connections_) {
+      each.read([this](const Frame& frame) {
+        require(waiting_.erase(frame.subject) == 1, frame.subject + " got a second answer");
+        const std::uint64_t sequence = number_in(frame.payload(), "seq");
+        require(sequence != 0 || mentions(frame.raw, "NATS/1.0 503"), frame.raw);
+        if (sequence != 0 && !mentions(frame.payload(), "duplicate")) {
+          require(sequences_.insert(sequence).second, "two acks name one sequence: " + frame.raw);
+        }
+      });
+    }
+  }
+
+  TaskWorld& world_;
+  std::deque<LoadConnection> connections_;
+  std::set<std::string> waiting_;  // reply subjects
+  std::set<std::uint64_t> sequences_;
+  std::uint64_t sent_ = 0;
+};
+
+void silence(TaskWorld& world, std::uint32_t leader, std::int64_t time_us) {
+  if (one_in(world, 2)) {
+    world.inject({FaultKind::freeze, {leader}, {}, time_us, 0});
+    return;
+  }
+  world.inject({FaultKind::partition, {leader}, {}, time_us, 0});
+}
+
+void publish_through_a_hiccup(TaskWorld& world) {
+  world.create_stream("S", R"(,"allow_rollup_hdrs":true)");
+  wait_for_replicas(world, "S");
+  const std::uint32_t leader = world.leader_of("S");
+  AsyncPublishers publishers(world);
+  const std::uint64_t burst = one_in(world, 4) ? 20 : 1;
+  if (!one_in(world, 4)) {  // or else the first entry after the election is lost
+    publishers.publish_for(milliseconds(100 + draw(world, 300)), burst);
+  }
+  const std::int64_t time_us = 600'000 + draw(world, 2'200'000);
+  silence(world, leader, time_us);
+  publishers.publish_for(microseconds(time_us) + milliseconds(500), burst);
+  publishers.require_one_answer_each();
+  world.end_faults();
+  const std::uint64_t last = number_in(world.api("STREAM.INFO.S"), "last_seq");
+  require(last == publishers.stored(), "the stream took " + number_text(last) +
+                                           " messages, but acknowledged " +
+                                           number_text(publishers.stored()));
+}
+
+}  // namespace
+
+std::vector<Task> hiccup_tasks() {
+  return {{.name = "outages/hiccup",
+           .play = publish_through_a_hiccup,
+           .nodes = {3, 3, 5},
+           .store_mib = 1024,  // or the former leader would often need a snapshot
+           .has_random_faults = false}};
+}
+
+}  // namespace rubus::sim
