@@ -19,7 +19,8 @@ constexpr std::uint64_t work_per_consumer = 8;
 // What the replica holds besides its configuration, consumers, message IDs and MQTT sessions.
 std::uint64_t message_bytes_of(const StreamHost& host, std::uint64_t page_bytes) {
   const Stream& stream = host.stream();
-  std::uint64_t bytes = stream.memory_without_pages() + page_bytes + host.held_reply_bytes();
+  std::uint64_t bytes = stream.memory_without_pages() + page_bytes + host.held_reply_bytes() +
+                        host.state().source_positions().memory_bytes();
   if (host.log().is_in_memory()) {
     bytes += stream.bytes() + stream.messages().messages() * StreamHost::memory_message_overhead;
     bytes += host.log().may_fail_over() ? host.checkpoints().retained_log_bytes() : 0;

@@ -15,8 +15,9 @@ std::vector<archive::SourceState> save_positions(const StreamHost& host) {
       {std::string(ancestor_note) + stream_identity_text(stream.created()),
        stream.last_sequence(),
        {}}};
+  const SortedSet<std::string> configured = keys_in_use(stream.config());
   for (const auto& [key, position] : host.state().source_positions().all()) {
-    if (key != expiry_note && key != schedules_note) {
+    if (configured.contains(key) || key.starts_with(ancestor_note)) {
       saved.push_back({key, std::min(position.sequence, archive::sequence_max), position.identity});
     }
   }
@@ -45,16 +46,7 @@ void restore_schedules(StreamHost& host, const std::vector<archive::SourceState>
 void restore_positions(StreamHost& host, const std::vector<archive::SourceState>& saved) {
   constexpr std::size_t ancestors_max = 16;
   constexpr std::size_t suffix_slack = 4096;  // a suffix is usually the key
-  SortedSet<std::string> configured;
-  for (const SourceConfig& source : host.stream().config().sources) {
-    for (const std::string_view prefix :
-         {std::string_view(), consumer_note, start_note, earlier_note}) {
-      configured.insert(std::string(prefix) + source_key(source));
-    }
-  }
-  if (host.stream().config().mirror.has_value()) {
-    configured.emplace(mirror_note);
-  }
+  const SortedSet<std::string> configured = keys_in_use(host.stream().config());
   std::size_t ancestors = 0;
   for (const auto& [key, sequence, identity] : saved) {
     if (key.starts_with(ancestor_note)) {

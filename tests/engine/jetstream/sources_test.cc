@@ -51,6 +51,38 @@ TEST(SourceHeader, gives_the_position_back_whatever_the_transform) {
   }
 }
 
+TEST(SourcePositions, unused_ones_are_bounded_and_displace_none_in_use) {
+  StreamConfig config;
+  config.sources.emplace_back().name = "S";
+  const std::string key = source_key(config.sources.front());
+  const std::string earlier = std::string(earlier_note) + key;
+  SourcePositions positions;
+  positions.set({key, 7, "id"}, config);
+  positions.set({earlier, 1, "old"}, config);
+  for (int number = 0; number < 20'000; ++number) {
+    positions.on_header("REMOVED" + std::to_string(number) + " 5 > > a id", config);
+    ASSERT_LE(positions.memory_bytes(), 321U << 10U);
+    ASSERT_TRUE(number > 1024 || positions.find("REMOVED0 > >").sequence == 5);
+  }
+  EXPECT_EQ(positions.find(key).sequence, 7U);
+  EXPECT_EQ(positions.find(earlier).identity, "old");
+  SourcePositions loaded;
+  ASSERT_TRUE(loaded.decode(positions.encode()));
+  EXPECT_EQ(loaded.memory_bytes(), positions.memory_bytes());
+}
+
+TEST_F(Sources, a_promoted_mirror_continues_the_sources_of_its_origin) {
+  stage->add_stream("S");
+  stage->ask("S.a", "first");
+  configure("CREATE", "ALL", R"("sources":[{"name":"S"}])");
+  configure("CREATE", "M", R"("mirror":{"name":"ALL"})");
+  api("STREAM.DELETE.ALL");
+  stage->ask("S.a", "second");
+  configure("UPDATE", "M", R"("sources":[{"name":"S"}])");
+  const std::string info = api("STREAM.INFO.M");
+  EXPECT_TRUE(has(info, R"("messages":2,)")) << info;
+}
+
 TEST_F(Sources, a_second_source_of_the_same_name_renames_no_consumer) {
   stage->add_stream("S", R"(,"retention":"interest")");
   configure("CREATE", "ALL", R"("max_msg_size":1,"sources":[{"name":"S"}])");

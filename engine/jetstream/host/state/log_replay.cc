@@ -355,10 +355,8 @@ bool LogReplay::skip_message(const StoredEntry& entry) {
   }
   const PublishHeaders headers =
       message->header_size == 0 ? PublishHeaders() : read_publish_headers(message->headers());
-  if (!headers.stream_source.empty() && !state_.stream().config().sources.empty()) {
-    if (const auto position = read_source_header(headers.stream_source)) {
-      state_.source_positions().set(*position, state_.stream().config());
-    }
+  if (!headers.stream_source.empty()) {
+    state_.source_positions().on_header(headers.stream_source, state_.stream().config());
   }
   return state_.apply(SkippedEntry{message->time, headers.message_id});
 }

@@ -52,10 +52,8 @@ bool ReplicaState::execute(const MessageEntry& entry) {
   if (entry.sequence != stream_.last_sequence() + 1 || entry.message.time < stream_.last_time()) {
     return false;
   }
-  if (!entry.headers.stream_source.empty() && !stream_.config().sources.empty()) {
-    if (const auto position = read_source_header(entry.headers.stream_source)) {
-      execute(*position);
-    }
+  if (!entry.headers.stream_source.empty()) {
+    source_positions_.on_header(entry.headers.stream_source, stream_.config());
   }
   if (!entry.headers.rollup.empty()) {
     uploads_.note(entry.message);

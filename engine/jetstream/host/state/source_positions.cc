@@ -11,6 +11,14 @@ namespace rubus {
 
 namespace {
 
+constexpr std::uint64_t unused_bytes_max = std::uint64_t{256} << 10U;
+constexpr std::uint64_t check_interval_bytes = std::uint64_t{64} << 10U;
+
+std::uint64_t bytes_of(const SourcePosition& position) {
+  constexpr std::uint64_t overhead = 128;
+  return overhead + 2 * position.key.size() + position.identity.size();
+}
+
 bool is_note(std::string_view key) {
   return key.starts_with(consumer_note) || key.starts_with(ancestor_note) ||
          key.starts_with(start_note) || key == expiry_note || key == schedules_note;
@@ -91,26 +99,67 @@ std::optional<SourcePosition> read_source_header(std::string_view value) {
   return position;
 }
 
+SortedSet<std::string> keys_in_use(const StreamConfig& config) {
+  SortedSet<std::string> keys;
+  for (const SourceConfig& source : config.sources) {
+    const std::string key = source_key(source);
+    for (const std::string_view prefix :
+         {std::string_view(), consumer_note, start_note, earlier_note}) {
+      keys.insert(std::string(prefix) + key);
+    }
+  }
+  if (config.mirror.has_value()) {
+    keys.emplace(mirror_note);
+  }
+  return keys;
+}
+
 SourcePosition SourcePositions::find(const std::string& key) const {
   const auto found = positions_.find(key);
   return found == positions_.end() ? SourcePosition{key, 0, {}} : found->second;
 }
 
+void SourcePositions::put(const SourcePosition& position) {
+  const auto [place, is_new] = positions_.try_emplace(position.key);
+  bytes_ = bytes_ + bytes_of(position) - (is_new ? 0 : bytes_of(place->second));
+  place->second = position;
+}
+
 void SourcePositions::set(const SourcePosition& position, const StreamConfig& config) {
-  constexpr std::size_t removed_max = 64;
   if (position.sequence == 0 && is_note(position.key)) {
-    positions_.erase(position.key);
+    if (const auto erased = positions_.extract(position.key)) {
+      bytes_ -= bytes_of(erased.mapped());
+    }
     return;
   }
-  positions_[position.key] = position;
-  if (positions_.size() > 2 * config.sources.size() + removed_max) {
-    SortedSet<std::string> configured;
-    for (const SourceConfig& source : config.sources) {
-      configured.insert(source_key(source));
-    }
-    erase_if(positions_, [&](const auto& each) {
-      return !configured.contains(each.first) && !is_note(each.first);
-    });
+  const std::uint64_t before = bytes_;
+  put(position);
+  if (bytes_ > unused_bytes_max && bytes_ / check_interval_bytes > before / check_interval_bytes) {
+    limit_unused(config);
+  }
+}
+
+void SourcePositions::on_header(std::string_view value, const StreamConfig& config) {
+  if (config.sources.empty() && !config.mirror.has_value()) {
+    return;
+  }
+  if (const std::optional<SourcePosition> position = read_source_header(value)) {
+    set(*position, config);
+  }
+}
+
+void SourcePositions::limit_unused(const StreamConfig& config) {
+  const SortedSet<std::string> used = keys_in_use(config);
+  const auto is_unused = [&used](const auto& each) {
+    return !used.contains(each.first) && !is_note(each.first);
+  };
+  std::uint64_t unused_bytes = 0;
+  for (const auto& each : positions_) {
+    unused_bytes += is_unused(each) ? bytes_of(each.second) : 0;
+  }
+  if (unused_bytes > unused_bytes_max) {
+    erase_if(positions_, is_unused);
+    bytes_ -= unused_bytes;
   }
 }
 
@@ -126,7 +175,7 @@ std::string SourcePositions::encode() const {
 bool SourcePositions::decode(std::string_view bytes) {
   PackReader reader(bytes);
   for (SourcePosition position; !reader.is_done() && position.read(reader);) {
-    positions_[position.key] = position;
+    put(position);
   }
   return reader.is_done();
 }

@@ -51,20 +51,30 @@ std::uint64_t schedules_finished_before(WallTime first_due);
 void append_source_header(std::string& text, const SourcePosition& position,
                           std::string_view subject);
 std::optional<SourcePosition> read_source_header(std::string_view value);
+// The keys of the positions and notes that belong to the mirror or the sources of `config`.
+SortedSet<std::string> keys_in_use(const StreamConfig& config);
 
 class SourcePositions {
  public:
   bool empty() const { return positions_.empty(); }
   const SortedMap<std::string, SourcePosition>& all() const { return positions_; }
   SourcePosition find(const std::string& key) const;
-  // The position of a removed source is kept while there is capacity, in case it is added again.
+  // The positions of sources that `config` lacks are kept up to 256 KiB, in case they are added.
   void set(const SourcePosition& position, const StreamConfig& config);
+  // For a stored message's Nats-Stream-Source header. A mirror may be promoted, and then take over
+  // the sources of its origin.
+  void on_header(std::string_view value, const StreamConfig& config);
+  std::uint64_t memory_bytes() const { return bytes_; }
 
   std::string encode() const;
   bool decode(std::string_view bytes);
 
  private:
+  void put(const SourcePosition& position);
+  void limit_unused(const StreamConfig& config);
+
   SortedMap<std::string, SourcePosition> positions_;
+  std::uint64_t bytes_ = 0;
 };
 
 }  // namespace rubus
