@@ -47,8 +47,11 @@ bool Delivery::call_leader(const MessageSource& source, const PublishCommand& pu
 bool Delivery::pass_to_relay(Account& account, const MessageSource& source,
                              const PublishCommand& publish) {
   if (source.scope == LeaderScope::only) {
-    if (may_use_subject(publish.origin.kind, publish.subject, account.is_system())) {
-      call_leader(source, publish, account.cache().match_once(account.index(), publish.subject));
+    if (may_use_subject(publish.origin.kind, publish.subject, account.is_system()) &&
+        !call_leader(source, publish,
+                     account.cache().match_once(account.index(), publish.subject)) &&
+        leaders != nullptr && is_sole_addressee(source.scope, publish.origin)) {
+      leaders->on_misdirected(account, publish);
     }
     return true;
   }

@@ -65,6 +65,7 @@ bool reroute_for_queue(StepContext& step, Account& account, const MessageSource&
   }
   if (chosen != nullptr) {
     chosen->add_queue(queue.name);
+    chosen->set_scope(LeaderScope::elsewhere);
     chosen->forward(account, publish, copy);
   }
   return chosen != nullptr;

@@ -19,6 +19,7 @@
 #include "engine/jetstream/replication/replication.h"
 #include "engine/links/peer_links.h"
 #include "engine/routing/internal_queues.h"
+#include "engine/routing/leader_router.h"
 #include "engine/routing/origin_rules.h"
 #include "engine/routing/subject.h"
 #include "engine/wire/flow_control.h"
@@ -275,11 +276,8 @@ bool JetStream::pass_to_stream(const Service& service, const MessageSource& sour
   if (home == nullptr || home->is_ended()) {
     return false;
   }
-  // What a stream import brings can have the scope `only` at several servers. Its reply subject is
-  // restricted.
   PublishCommand marked = publish;
-  marked.is_addressed = source.scope == LeaderScope::here ||
-                        (source.scope == LeaderScope::only && !publish.origin.is_reply_restricted);
+  marked.is_addressed = is_sole_addressee(source.scope, publish.origin);
   home->on_publish(marked);
   return true;
 }

@@ -31,6 +31,12 @@ struct LeaderChoice {
   }
 };
 
+// No other server's JetStream gets the message. What a stream import brings can have the scope
+// `only` at several servers, but its reply subject is restricted.
+inline bool is_sole_addressee(LeaderScope scope, MessageOrigin origin) {
+  return scope == LeaderScope::here || (scope == LeaderScope::only && !origin.is_reply_restricted);
+}
+
 struct LeaderRouter {
   // Runs in the middle of a fan-out, so it neither publishes nor changes subscriptions.
   std::function<LeaderChoice(Account&, const MessageSource&, const PublishCommand&,

@@ -5,7 +5,7 @@ import json
 import re
 import signal
 
-from bus_client import wait_interest
+from bus_client import deliveries, wait_interest
 from cluster_case import main, sp
 from streams_test import StreamCase
 
@@ -281,6 +281,21 @@ class LeaderChange(StreamCase):
         acknowledged = {json.loads(each.payload)["seq"]: each.subject.removeprefix("answer.")
                         for each in answers if b"NATS/1.0 503" not in each.headers}
         self.assertEqual(self.read_all(self.admin), {1: "first", **acknowledged})
+
+    def test_a_request_that_is_rerouted_to_a_leader_gets_no_refusal(self):
+        leader, home, third = self.start()
+        staying = leader.connect().sub("job", "1", "crew").sync()
+        leaving = third.connect().sub("job", "1", "crew").sync()
+        client = home.connect(no_responders=True, headers=True).sub("answer").sync()
+        for member in (staying, leaving):
+            wait_interest(member, client)
+        wait_interest(staying, leaving)
+        leaving.send("UNSUB 1 1\r\n")  # it leaves after the first request
+        leaving.sync()
+        self.publish(third.connect(), "s.x", "the last message on the route to the leader")
+        client.send("PUB job answer 0\r\n\r\n" * 200)
+        self.assertEqual(len(deliveries(leaving, client) + deliveries(staying, client, leaving)), 200)
+        self.assertEqual(deliveries(client, staying), [])
 
     def test_pulls_on_one_inbox_keep_the_sum_of_their_remainders_through_a_crash(self):
         leader, home, _ = self.start()

@@ -209,7 +209,7 @@ void PublishAdmission::on_timer() {
 void PublishAdmission::on_leadership_lost() {
   atomic_batches_.clear();
   fast_batches_.clear();
-  // The new leader may have received them too, so storing them later could duplicate them.
+  // Storing them later could duplicate them, or reorder them without their client's knowledge.
   replies_.dismiss_all(queue_);
 }
 

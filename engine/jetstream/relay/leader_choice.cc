@@ -91,6 +91,13 @@ bool is_api_request(const PublishCommand& publish, const MatchResult& wanted) {
          });
 }
 
+LeaderScope scope_for_leader(const PublishCommand& publish, const MatchResult& wanted,
+                             bool is_request, bool acknowledges) {
+  // After a refusal, the client's repetition would be stored again in an importing account.
+  const bool may_refuse = acknowledges && !publish.reply.empty() && !wanted.has_imported_streams;
+  return is_request || may_refuse ? LeaderScope::here : LeaderScope::any;
+}
+
 LeaderChoice choose_by_interest(const MessageSource& source, const PublishCommand& publish,
                                 const MatchResult& wanted, std::span<const std::string> subjects) {
   if (is_api_request(publish, wanted)) {

@@ -34,6 +34,10 @@ bool is_api_request(const PublishCommand& publish, const MatchResult& wanted);
 bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
                   const MatchResult& wanted);
 
+// The scope with which a known leader gets a message. It may refuse a publish that has `here`.
+LeaderScope scope_for_leader(const PublishCommand& publish, const MatchResult& wanted,
+                             bool is_request, bool acknowledges);
+
 // This server refuses an API request. Another message goes to one route that wants it, preferably
 // on one of `subjects`, because its stream's subjects or leader may have just changed.
 LeaderChoice choose_by_interest(const MessageSource& source, const PublishCommand& publish,

@@ -116,8 +116,7 @@ LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
   if (target->state != State::open && (is_request || !continues_batch(*target, publish))) {
     return hold(*target, account, source, publish);
   }
-  const bool gets_answer = is_request || (target->acknowledges && !publish.reply.empty());
-  const LeaderScope scope = gets_answer ? LeaderScope::here : LeaderScope::any;
+  const LeaderScope scope = scope_for_leader(publish, wanted, is_request, target->acknowledges);
   if (target->link == nullptr) {
     return {LeaderChoice::Kind::local, scope};
   }
@@ -178,6 +177,8 @@ LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSo
     }
     if (std::optional<BatchPart> part = read_batch_part(publish)) {
       target.held_batches.insert(std::move(part->id));
+    } else if (!target.acknowledges && !is_jetstream_request(publish.subject)) {
+      message.set_reply({});  // a subscriber may answer, and must not be preceded by a refusal
     }
     target.holds_output =
         publish.origin.kind == OriginKind::output || (target.holds_output && !target.held.empty());

@@ -94,14 +94,29 @@ void silence(TaskWorld& world, std::uint32_t leader, std::int64_t time_us) {
   world.inject({FaultKind::partition, {leader}, {}, time_us, 0});
 }
 
+// Returns the successor, at some point of a transfer over slow links.
+std::uint32_t step_down(TaskWorld& world, std::uint32_t leader, AsyncPublishers& publishers) {
+  const auto successor = static_cast<std::uint32_t>((leader + 1) % world.nodes().size());
+  for (const Node& node : world.nodes()) {
+    world.inject({FaultKind::slow, {successor, node.number()}, {}, 400'000, 20'000});
+  }
+  world.ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+            R"({"placement":{"preferred":"node)" + number_text(successor) + "\"}}");
+  publishers.publish_for(milliseconds(100 + draw(world, 150)), 1);
+  return successor;
+}
+
 void publish_through_a_hiccup(TaskWorld& world) {
   world.create_stream("S", R"(,"allow_rollup_hdrs":true)");
   wait_for_replicas(world, "S");
-  const std::uint32_t leader = world.leader_of("S");
+  std::uint32_t leader = world.leader_of("S");
   AsyncPublishers publishers(world);
   const std::uint64_t burst = one_in(world, 4) ? 20 : 1;
   if (!one_in(world, 4)) {  // or else the first entry after the election is lost
     publishers.publish_for(milliseconds(100 + draw(world, 300)), burst);
+  }
+  if (one_in(world, 3)) {  // the relays release what they hold to a successor that falls silent
+    leader = step_down(world, leader, publishers);
   }
   const std::int64_t time_us = 600'000 + draw(world, 2'200'000);
   silence(world, leader, time_us);
