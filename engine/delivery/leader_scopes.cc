@@ -25,9 +25,7 @@ bool Delivery::has_leader(const MatchResult& wanted) {
 bool Delivery::fan_out_and_refuse(Account& account, const MessageSource& source,
                                   const PublishCommand& publish, const PublishCommand& shown,
                                   const MatchResult& wanted) {
-  MessageSource for_subscribers = source;
-  for_subscribers.scope = LeaderScope::elsewhere;
-  const bool is_taken = fan_out_as(account, for_subscribers, publish, shown, wanted);
+  const bool is_taken = offer_to_all(account, source, publish, shown, wanted);
   if (leaders != nullptr) {
     leaders->on_misdirected(account, publish);
   }

@@ -91,6 +91,23 @@ bool is_api_request(const PublishCommand& publish, const MatchResult& wanted) {
          });
 }
 
+GroupId group_for_successor(const CatalogueKeeper& catalogue, const StreamTable& streams,
+                            const Account& account, const PublishCommand& publish,
+                            bool was_paused) {
+  const std::string_view name = stream_of_ack_or_read(publish.subject);
+  const AccountStreams* const all = name.empty() ? nullptr : streams.find_account(account);
+  if (all == nullptr) {
+    return {};
+  }
+  const StreamHost* const host = all->find(name);
+  const bool leads =
+      host != nullptr && host->log().is_leader() && !(was_paused && host->log().has_followers());
+  // The sender's relay repeats pull requests.
+  return leads || read_pull_text(publish).has_value()
+             ? GroupId()
+             : catalogue.certain().find(account.name(), name);
+}
+
 LeaderScope scope_for_leader(const PublishCommand& publish, const MatchResult& wanted,
                              bool is_request, bool acknowledges) {
   // After a refusal, the client's repetition would be stored again in an importing account.

@@ -34,6 +34,12 @@ bool is_api_request(const PublishCommand& publish, const MatchResult& wanted);
 bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
                   const MatchResult& wanted);
 
+// For a request that was sent to this server as the leader. The stream's group if the request is an
+// ack or a read and this server has a successor, or may have one because it `was_paused`. See ADR
+// 187.
+GroupId group_for_successor(const CatalogueKeeper& catalogue, const StreamTable& streams,
+                            const Account& account, const PublishCommand& publish, bool was_paused);
+
 // The scope with which a known leader gets a message. It may refuse a publish that has `here`.
 LeaderScope scope_for_leader(const PublishCommand& publish, const MatchResult& wanted,
                              bool is_request, bool acknowledges);

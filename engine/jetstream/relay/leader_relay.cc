@@ -21,7 +21,8 @@ namespace rubus {
 namespace {
 
 constexpr Duration sweep_interval = seconds(1);
-constexpr std::uint64_t work_per_target = 800;  // mostly for its subscriptions
+constexpr Duration reconnection_max = seconds(2);  // of a replication connection beside a route
+constexpr std::uint64_t work_per_target = 800;     // mostly for its subscriptions
 constexpr std::uint64_t work_per_check = 16;
 constexpr std::int64_t quorum_check_ns = milliseconds(100).nanoseconds;
 
@@ -42,11 +43,6 @@ LeaderRelay::Target& LeaderRelay::find_or_add(GroupId group) {
   std::unique_ptr<Target>& target = targets_[group];
   if (target == nullptr) {
     target = std::make_unique<Target>(group, context_);
-    // Delivery finds the gate by this number, to pace consumers.
-    const auto number = static_cast<std::uint32_t>(target->held.gate() - startup_gate);
-    target->stand_in =
-        target->request_stand_in = {{ServiceKind::stand_in, nullptr, number}, target.get()};
-    target->memory.set(sizeof(Target));
   }
   return *target;
 }
@@ -59,7 +55,7 @@ LeaderRelay::Target* LeaderRelay::target_of(const Account& account, const Publis
   for (const Subscription* const each : wanted.services) {
     // A stream may also store requests. Those reach it by its subscription alone.
     if (each->service->kind == ServiceKind::stand_in) {
-      Target* const target = static_cast<const StandIn*>(each->service)->target;
+      Target* const target = static_cast<const Target::StandIn*>(each->service)->target;
       if (is_request == (each->service == &target->request_stand_in)) {
         return target;
       }
@@ -94,11 +90,9 @@ LeaderRelay::Target* LeaderRelay::target_of_request(const Account& account,
 LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
                                  const PublishCommand& publish, const MatchResult& wanted) {
   if (!enters_cluster_here(source)) {
-    const bool has_second_hop = (source.scope == LeaderScope::delegated ||
-                                 (source.scope == LeaderScope::here && catalogue_.leads())) &&
-                                is_relayed(account, source, publish) &&
-                                is_api_request(publish, wanted);
-    return has_second_hop ? pass_on(account, source, publish) : LeaderChoice();
+    return source.scope == LeaderScope::any || !is_jetstream_request(publish.subject)
+               ? LeaderChoice()
+               : choose_for_routed(account, source, publish, wanted);
   }
   const bool is_request = is_jetstream_request(publish.subject);
   Target* const target = is_relayed(account, source, publish)
@@ -113,7 +107,7 @@ LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
   if (is_suspended_ && target->state == State::open) [[unlikely]] {
     on_serving(*target, target->link, target->tenure);
   }
-  if (target->state != State::open && (is_request || !continues_batch(*target, publish))) {
+  if (target->state != State::open && (is_request || !target->continues_batch(publish))) {
     return hold(*target, account, source, publish);
   }
   const LeaderScope scope = scope_for_leader(publish, wanted, is_request, target->acknowledges);
@@ -129,14 +123,41 @@ LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
   return {LeaderChoice::Kind::remote, scope, target->link};
 }
 
+// A request that another server has sent to this one leaves again at most once.
+LeaderChoice LeaderRelay::choose_for_routed(Account& account, const MessageSource& source,
+                                            const PublishCommand& publish,
+                                            const MatchResult& wanted) {
+  const bool is_here = source.scope == LeaderScope::here;
+  if (!(is_here || source.scope == LeaderScope::delegated) ||
+      !is_relayed(account, source, publish)) {
+    return {};
+  }
+  const bool has_second_hop = (!is_here || catalogue_.leads()) && is_api_request(publish, wanted);
+  const GroupId group =
+      is_here && (is_suspended_ || !has_second_hop)
+          ? group_for_successor(catalogue_, streams_, account, publish, is_suspended_)
+          : GroupId();
+  Target* const target = group == GroupId() ? nullptr : find(group);
+  if (target == nullptr || target->stand_in.account == nullptr) {
+    return has_second_hop ? pass_on(account, source, publish) : LeaderChoice();
+  }
+  target->peers_due_at = context_.step.now + reconnection_max;  // the route returns first
+  if (target->state == State::unavailable) {
+    target->state = State::waiting;
+    begin_waiting(*target);
+  } else if (target->state == State::open) {
+    on_serving(*target, target->link, target->tenure);
+  }
+  return hold(*target, account, source, publish);
+}
+
 // The sender's server knew no leader of the stream. The request leaves with the scope `only`, so
 // the next server does not pass it on.
 LeaderChoice LeaderRelay::pass_on(Account& account, const MessageSource& source,
                                   const PublishCommand& publish) {
   Target* const target = target_of_request(account, publish.subject);
   if (target == nullptr || target->state == State::unavailable ||
-      (target->group == catalogue_group && catalogue_.leads()) ||
-      (target->has_leader && target->link == nullptr)) {
+      (target->group == catalogue_group && catalogue_.leads()) || target->is_led_here()) {
     return {};
   }
   if (target->state == State::open) {
@@ -155,15 +176,6 @@ LeaderChoice LeaderRelay::leader_of(GroupId group) const {
   }
   return {target->link == nullptr ? LeaderChoice::Kind::local : LeaderChoice::Kind::remote,
           LeaderScope::any, target->link};
-}
-
-// A pausing leader waits for the end of the batches that it has open, until it repeats its notice.
-bool LeaderRelay::continues_batch(const Target& target, const PublishCommand& publish) {
-  if (target.state != State::waiting || !target.has_leader || target.holds_all_batches) {
-    return false;
-  }
-  const std::optional<BatchPart> part = read_batch_part(publish);
-  return part.has_value() && !part->is_first && !target.held_batches.contains(part->id);
 }
 
 LeaderChoice LeaderRelay::hold(Target& target, Account& account, const MessageSource& source,
@@ -289,14 +301,12 @@ void LeaderRelay::on_notice(PeerLink* from, const LeaderNotice& notice) {
       break;
     case LeaderNotice::Kind::resigned:
       if (is_from_leader) {
-        target.has_leader = false;
-        target.link = nullptr;
+        target.lose_leader();
         begin_waiting(target);
       }
       break;
     case LeaderNotice::Kind::deleted:
-      target.has_leader = false;
-      target.link = nullptr;
+      target.lose_leader();
       begin_waiting(target);
       target.give_up_at = context_.step.now;
       break;
@@ -313,12 +323,7 @@ void LeaderRelay::on_notice(PeerLink* from, const LeaderNotice& notice) {
 }
 
 void LeaderRelay::on_serving(Target& target, PeerLink* from, Tenure tenure) {
-  target.may_have_gap = target.may_have_gap || (target.tenure != Tenure() && !target.is_paused &&
-                                                (tenure != target.tenure || !target.has_leader));
   if (tenure != target.tenure) {
-    if (!std::exchange(target.is_paused, false)) {
-      target.replaced = target.tenure;
-    }
     pulls_.mark_unsent(target.group);
   } else if (!target.has_leader) {
     pulls_.mark_uncertain(target.group);
@@ -326,9 +331,7 @@ void LeaderRelay::on_serving(Target& target, PeerLink* from, Tenure tenure) {
   if (target.held.empty()) {
     target.give_up_at = context_.step.now + hold_time_max;
   }
-  target.has_leader = true;
-  target.link = from;
-  target.tenure = tenure;
+  target.set_leader(from, tenure);
   target.state = State::releasing;
   schedule(target, context_.step.now);
 }
@@ -359,8 +362,7 @@ void LeaderRelay::on_returned_pull(Target& target, const LeaderNotice& notice) {
 void LeaderRelay::on_leader_unreachable(const PeerLink& route) {
   for (const auto& [group, target] : targets_) {
     if (target->link == &route) {
-      target->has_leader = false;
-      target->link = nullptr;
+      target->lose_leader();
       begin_waiting(*target);
     }
   }
@@ -417,7 +419,7 @@ void LeaderRelay::schedule(Target& target, Instant check_at) {
 // As far as this server can see. Without a quorum no election can end, and waiting is pointless.
 bool LeaderRelay::has_quorum(const Target& target) const {
   return is_suspended_ || context_.step.now < context_.serving_since + connecting_max ||
-         reaches_quorum(catalogue_, target.group);
+         context_.step.now < target.peers_due_at || reaches_quorum(catalogue_, target.group);
 }
 
 bool LeaderRelay::end_round() {
@@ -490,6 +492,7 @@ void LeaderRelay::release(Target& target) {
 void LeaderRelay::give_up(Target& target) {
   context_.step.work.charge(work_per_target);
   target.state = State::unavailable;
+  target.whole_link = 0;
   target.subscriptions.reset();
   target.held_batches.clear();
   while (!target.held.empty()) {
@@ -584,16 +587,9 @@ void LeaderRelay::follow_assignment(GroupId group) {
 }
 
 void LeaderRelay::subscribe(Target& target) {
-  Account* const account = target.stand_in.account;
-  if (account == nullptr || target.subscriptions != nullptr) {
-    return;
+  if (target.subscribe(streams_)) {
+    context_.step.work.charge(work_per_target / 2);
   }
-  context_.step.work.charge(work_per_target / 2);
-  target.subscriptions = std::make_unique<StreamSubscriptions>(*account);
-  target.subscriptions->stand_in(target.stand_in, target.request_stand_in, target.name,
-                                 target.subjects,
-                                 streams_.find_account(account->name())->ack_scope);
-  target.memory.set(sizeof(Target) + target.subscriptions->memory_bytes());
 }
 
 }  // namespace rubus

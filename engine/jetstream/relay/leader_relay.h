@@ -21,10 +21,7 @@
 #include <vector>
 
 #include "engine/base/sorted.h"
-#include "engine/jetstream/context/wait_queue.h"
-#include "engine/jetstream/host/stream_subscriptions.h"
-#include "engine/jetstream/relay/held_message.h"
-#include "engine/jetstream/relay/leader_notice.h"
+#include "engine/jetstream/relay/relay_target.h"
 #include "engine/jetstream/relay/tracked_pulls.h"
 #include "engine/routing/leader_router.h"
 
@@ -82,43 +79,8 @@ class LeaderRelay {
  private:
   static constexpr Duration answer_time = milliseconds(500);  // a commit on slow disks
 
-  enum class State : std::uint8_t { unavailable, waiting, releasing, open };
-  struct Target;
-  // Keeps the subjects of a stream matched here, and wanted by shards and leaf nodes, whoever
-  // leads.
-  struct StandIn : Service {
-    Target* target = nullptr;
-  };
-  struct Target {
-    Target(GroupId id, JetStreamContext& context)
-        : group(id),
-          held(context, context.step.flow->make_gate()),
-          memory(context.step.memory, MemoryUse::clients) {}
-
-    const GroupId group;
-    State state = State::unavailable;
-    bool has_leader = false;    // which may be pausing
-    PeerLink* link = nullptr;   // to that leader; null if it is this server
-    Tenure tenure;              // of the latest leader
-    Tenure replaced;            // the latest tenure whose pull requests this server repeated itself
-    bool is_paused = false;     // the latest leader returns its pull requests
-    bool may_have_gap = false;  // a leader or its link failed since the last release
-    bool holds_output = false;  // meaningful while `held` is not empty
-    bool holds_all_batches = false;  // of the latest pause
-    Instant give_up_at;
-    Instant check_at;  // of its entry in `checks_`, if it has one
-    WaitQueue<HeldMessage> held;
-    SortedSet<std::string> held_batches;    // of which a message is held
-    std::vector<LeaderNotice> early_pulls;  // returned before the metadata had the stream
-    // Of a stream that the metadata has, unless it is being restored.
-    StandIn stand_in;
-    StandIn request_stand_in;
-    bool acknowledges = false;
-    std::string name;
-    std::vector<std::string> subjects;
-    std::unique_ptr<StreamSubscriptions> subscriptions;  // null while unavailable
-    MemoryCharge memory;
-  };
+  using Target = RelayTarget;
+  using State = RelayTarget::State;
   struct Refusal {
     Account* account = nullptr;
     std::string reply;
@@ -128,13 +90,14 @@ class LeaderRelay {
   Target* find(GroupId group) const;
   Target& find_or_add(GroupId group);
   Target* target_of_request(const Account& account, std::string_view subject) const;
+  LeaderChoice choose_for_routed(Account& account, const MessageSource& source,
+                                 const PublishCommand& publish, const MatchResult& wanted);
   LeaderChoice pass_on(Account& account, const MessageSource& source,
                        const PublishCommand& publish);
   Target* target_of(const Account& account, const PublishCommand& publish,
                     const MatchResult& wanted, bool is_request) const;
   LeaderChoice hold(Target& target, Account& account, const MessageSource& source,
                     const PublishCommand& publish);
-  static bool continues_batch(const Target& target, const PublishCommand& publish);
   bool track_if_pull(const Target& target, Account& account, const PublishCommand& publish);
 
   void on_serving(Target& target, PeerLink* from, Tenure tenure);

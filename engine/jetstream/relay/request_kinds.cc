@@ -1,5 +1,6 @@
 #include "engine/jetstream/relay/request_kinds.h"
 
+#include <algorithm>
 #include <array>
 
 #include "engine/accounts/request_info.h"
@@ -49,6 +50,22 @@ std::string_view stream_of_operation(std::string_view operation) {
     }
   }
   return {};
+}
+
+std::string_view stream_of_ack_or_read(std::string_view subject) {
+  static constexpr auto reads =
+      std::to_array<std::string_view>({"DIRECT.GET.", "STREAM.INFO.", "STREAM.MSG.GET.",
+                                       "CONSUMER.INFO.", "CONSUMER.NAMES.", "CONSUMER.LIST."});
+  if (subject.starts_with("$JS.ACK.")) {
+    const std::optional<AckSubject> ack = read_ack_subject(subject);
+    return ack.has_value() ? ack->stream : std::string_view();
+  }
+  const std::string_view operation = api_operation_of(subject);
+  const auto is_operation = [operation](std::string_view read) {
+    return operation.starts_with(read);
+  };
+  return std::ranges::any_of(reads, is_operation) ? stream_of_operation(operation)
+                                                  : std::string_view();
 }
 
 std::string reply_address_of(const PublishCommand& publish) {

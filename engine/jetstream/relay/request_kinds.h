@@ -12,6 +12,8 @@ namespace rubus {
 
 // The stream whose leader serves this API operation; empty if the meta leader does.
 std::string_view stream_of_operation(std::string_view operation);
+// Empty for other subjects. These are the requests that harm nothing if they are executed late.
+std::string_view stream_of_ack_or_read(std::string_view subject);
 
 // A stream does not answer a delivery that it stores.
 inline bool expects_answer(const PublishCommand& publish) {

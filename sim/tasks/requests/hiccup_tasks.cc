@@ -1,8 +1,10 @@
 // A leader is silent for long enough to be replaced, but not for long enough to lose its routes.
 // See ADRs 121 and 187.
 #include <deque>
+#include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "engine/base/text_number.h"
 #include "sim/tasks/task.h"
@@ -109,17 +111,18 @@ std::uint32_t step_down(TaskWorld& world, std::uint32_t leader, AsyncPublishers&
 void publish_through_a_hiccup(TaskWorld& world) {
   world.create_stream("S", R"(,"allow_rollup_hdrs":true)");
   wait_for_replicas(world, "S");
-  std::uint32_t leader = world.leader_of("S");
+  const std::uint32_t leader = world.leader_of("S");
   AsyncPublishers publishers(world);
   const std::uint64_t burst = one_in(world, 4) ? 20 : 1;
   if (!one_in(world, 4)) {  // or else the first entry after the election is lost
     publishers.publish_for(milliseconds(100 + draw(world, 300)), burst);
   }
-  if (one_in(world, 3)) {  // the relays release what they hold to a successor that falls silent
-    leader = step_down(world, leader, publishers);
-  }
   const std::int64_t time_us = 600'000 + draw(world, 2'200'000);
-  silence(world, leader, time_us);
+  if (one_in(world, 3)) {  // the relays release what they hold to a successor that pauses
+    world.inject({FaultKind::freeze, {step_down(world, leader, publishers)}, {}, time_us, 0});
+  } else {
+    silence(world, leader, time_us);
+  }
   publishers.publish_for(microseconds(time_us) + milliseconds(500), burst);
   publishers.require_one_answer_each();
   world.end_faults();
@@ -129,6 +132,68 @@ void publish_through_a_hiccup(TaskWorld& world) {
                                            number_text(publishers.stored()));
 }
 
+// Sends the requests evenly over `time`. Each must get one answer that is no error.
+void require_answers(TaskWorld& world, LoadConnection& client,
+                     const std::vector<std::string>& subjects, Duration time) {
+  std::map<std::string, std::string> waiting;  // by reply subject
+  for (const std::string& subject : subjects) {
+    const std::string reply = "client." + number_text(waiting.size());
+    waiting[reply] = subject;
+    client.publish(subject, reply, {});
+    client.flush();
+    world.wait(time / std::ssize(subjects));
+  }
+  world.wait(seconds(5));
+  client.read([&waiting](const Frame& frame) {
+    require(!mentions(frame.raw, "NATS/1.0 ") && !mentions(frame.payload(), "error"), frame.raw);
+    require(waiting.erase(frame.subject) == 1, frame.subject + " got a second answer");
+  });
+  require(waiting.empty(), number_text(waiting.size()) + " requests got no answer, such as " +
+                               (waiting.empty() ? "" : waiting.begin()->second));
+  client.close();
+}
+
+void acknowledge_through_a_hiccup(TaskWorld& world) {
+  constexpr std::size_t jobs = 40;
+  world.create_stream("S");
+  store_messages(world, "S.a", jobs);
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit"}})");
+  wait_for_replicas(world, "S");
+  const std::uint32_t leader = world.leader_of("S");
+  Node& home = world.nodes()[(leader + 1 + world.random().below(2)) % world.nodes().size()];
+  LoadConnection worker(world.stage(), home, "client", "client.*");
+  worker.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "client.pull", number_text(jobs));
+  worker.flush();
+  world.wait(seconds(2));
+  std::vector<std::string> requests;
+  worker.read([&](const Frame& frame) {
+    requests.push_back(frame.reply);
+    requests.emplace_back(one_in(world, 2) ? "$JS.API.CONSUMER.INFO.S.C"
+                                           : "$JS.API.DIRECT.GET.S.S.a");
+  });
+  require(requests.size() == 2 * jobs, "the worker has not got all jobs");
+  const std::int64_t time_us = 600'000 + draw(world, 2'200'000);
+  silence(world, leader, time_us);
+  require_answers(world, worker, requests, microseconds(time_us));
+  world.end_faults();
+  const std::string info = world.api("CONSUMER.INFO.S.C");
+  require(number_in(info, "num_ack_pending") == 0, "acks were lost: " + info);
+}
+
+// The pause closes the follower's replication connections, but no route.
+void upload_through_a_paused_follower(TaskWorld& world) {
+  world.api("STREAM.CREATE.S", R"({"name":"S","subjects":["$O.S.>"],"num_replicas":3})");
+  wait_for_replicas(world, "S");
+  const auto follower = static_cast<std::uint32_t>((world.leader_of("S") + 1) % 3);
+  LoadConnection uploader(world.stage(), world.nodes()[follower], "client", "client.*");
+  world.wait(milliseconds(200));
+  const std::int64_t time_us = 1'700'000 + draw(world, 1'500'000);
+  world.inject({FaultKind::freeze, {follower}, {}, time_us, 0});
+  require_answers(world, uploader, std::vector<std::string>(50, "$O.S.C.upload"),
+                  microseconds(time_us) + milliseconds(500));
+}
+
 }  // namespace
 
 std::vector<Task> hiccup_tasks() {
@@ -136,6 +201,14 @@ std::vector<Task> hiccup_tasks() {
            .play = publish_through_a_hiccup,
            .nodes = {3, 3, 5},
            .store_mib = 1024,  // or the former leader would often need a snapshot
+           .has_random_faults = false},
+          {.name = "outages/hiccup_acks",
+           .play = acknowledge_through_a_hiccup,
+           .nodes = {3, 3, 5},
+           .has_random_faults = false},
+          {.name = "outages/hiccup_upload",
+           .play = upload_through_a_paused_follower,
+           .nodes = {3},
            .has_random_faults = false}};
 }
 
