@@ -120,6 +120,10 @@ void wait_for_unreadable_messages(TaskWorld& world) {
   world.end_faults();
   world.api("STREAM.MSG.GET.A", R"({"seq":1})");  // before the consumer learns that reads work
   require(number_in(world.api("STREAM.INFO.A"), "messages") == 23, "an I/O error deletes messages");
+  // A replica may have had messages in memory. The pulls above do not acknowledge them.
+  if (number_in(world.api("CONSUMER.INFO.A.C"), "num_ack_pending") > 0) {
+    world.wait(seconds(30));
+  }
   consume(world, "C", 23, true);
 }
 
