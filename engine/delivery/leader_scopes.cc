@@ -29,6 +29,9 @@ bool Delivery::fan_out_and_refuse(Account& account, const MessageSource& source,
   if (leaders != nullptr) {
     leaders->on_misdirected(account, publish);
   }
+  if (state_.asked > state_.check_at) {
+    check_load(source);
+  }
   return is_taken;
 }
 

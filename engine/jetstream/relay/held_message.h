@@ -1,6 +1,7 @@
 // A message that LeaderRelay holds until its stream has a leader.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "engine/jetstream/context/jetstream_context.h"
@@ -12,6 +13,8 @@ namespace rubus {
 struct HeldMessage : KeptMessage {
   Account* account = nullptr;
   std::string sender;  // only if is_logged_request()
+  // Of a copy for a successor: the term in which this server has executed the request. Otherwise 0.
+  std::uint64_t executed_in = 0;
 };
 
 // A HeldMessage as Delivery takes it.

@@ -91,21 +91,25 @@ bool is_api_request(const PublishCommand& publish, const MatchResult& wanted) {
          });
 }
 
-GroupId group_for_successor(const CatalogueKeeper& catalogue, const StreamTable& streams,
-                            const Account& account, const PublishCommand& publish,
-                            bool was_paused) {
-  const std::string_view name = stream_of_ack_or_read(publish.subject);
-  const AccountStreams* const all = name.empty() ? nullptr : streams.find_account(account);
-  if (all == nullptr) {
+Succession find_succession(const CatalogueKeeper& catalogue, const StreamTable& streams,
+                           const Account& account, std::string_view subject, bool was_paused) {
+  const AccountStreams* const all = streams.find_account(account);
+  const LateRequest request =
+      all == nullptr ? LateRequest() : read_late_request(subject, all->ack_scope);
+  if (request.stream.empty()) {
     return {};
   }
-  const StreamHost* const host = all->find(name);
-  const bool leads =
-      host != nullptr && host->log().is_leader() && !(was_paused && host->log().has_followers());
-  // The sender's relay repeats pull requests.
-  return leads || read_pull_text(publish).has_value()
-             ? GroupId()
-             : catalogue.certain().find(account.name(), name);
+  const StreamHost* const host = all->find(request.stream);
+  const bool may_lead = host != nullptr && host->log().is_leader();
+  // This server may refuse a read after it has stepped down, so a copy would get a second answer.
+  if (may_lead && (!was_paused || !host->log().has_followers() || !request.is_ack)) {
+    return {};
+  }
+  const GroupId group = catalogue.certain().find(account.name(), request.stream);
+  const CatalogueStream* const stream = catalogue.certain().find(group);
+  const bool has_replica =
+      stream != nullptr && std::ranges::contains(stream->members, catalogue.self());
+  return has_replica ? Succession{group, may_lead} : Succession();
 }
 
 LeaderScope scope_for_leader(const PublishCommand& publish, const MatchResult& wanted,

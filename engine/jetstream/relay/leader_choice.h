@@ -34,11 +34,14 @@ bool is_api_request(const PublishCommand& publish, const MatchResult& wanted);
 bool is_wanted_by(const PeerLink& link, const MessageSource& source, std::string_view subject,
                   const MatchResult& wanted);
 
-// For a request that was sent to this server as the leader. The stream's group if the request is an
-// ack or a read and this server has a successor, or may have one because it `was_paused`. See ADR
-// 187.
-GroupId group_for_successor(const CatalogueKeeper& catalogue, const StreamTable& streams,
-                            const Account& account, const PublishCommand& publish, bool was_paused);
+// What a server does with a request that was sent to it as a stream's leader. See ADR 187.
+struct Succession {
+  GroupId group;  // whose next leader gets the request; none if it is for this server alone
+  // This server executes it too: it was paused, and does not know yet whether it still leads.
+  bool is_copy = false;
+};
+Succession find_succession(const CatalogueKeeper& catalogue, const StreamTable& streams,
+                           const Account& account, std::string_view subject, bool was_paused);
 
 // The scope with which a known leader gets a message. It may refuse a publish that has `here`.
 LeaderScope scope_for_leader(const PublishCommand& publish, const MatchResult& wanted,

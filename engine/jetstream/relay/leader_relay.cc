@@ -89,12 +89,10 @@ LeaderRelay::Target* LeaderRelay::target_of_request(const Account& account,
 
 LeaderChoice LeaderRelay::choose(Account& account, const MessageSource& source,
                                  const PublishCommand& publish, const MatchResult& wanted) {
-  if (!enters_cluster_here(source)) {
-    return source.scope == LeaderScope::any || !is_jetstream_request(publish.subject)
-               ? LeaderChoice()
-               : choose_for_routed(account, source, publish, wanted);
-  }
   const bool is_request = is_jetstream_request(publish.subject);
+  if (!enters_cluster_here(source)) {
+    return is_request ? choose_for_routed(account, source, publish, wanted) : LeaderChoice();
+  }
   Target* const target = is_relayed(account, source, publish)
                              ? target_of(account, publish, wanted, is_request)
                              : nullptr;
@@ -133,11 +131,11 @@ LeaderChoice LeaderRelay::choose_for_routed(Account& account, const MessageSourc
     return {};
   }
   const bool has_second_hop = (!is_here || catalogue_.leads()) && is_api_request(publish, wanted);
-  const GroupId group =
+  const Succession succession =
       is_here && (is_suspended_ || !has_second_hop)
-          ? group_for_successor(catalogue_, streams_, account, publish, is_suspended_)
-          : GroupId();
-  Target* const target = group == GroupId() ? nullptr : find(group);
+          ? find_succession(catalogue_, streams_, account, publish.subject, is_suspended_)
+          : Succession();
+  Target* const target = succession.group == GroupId() ? nullptr : find(succession.group);
   if (target == nullptr || target->stand_in.account == nullptr) {
     return has_second_hop ? pass_on(account, source, publish) : LeaderChoice();
   }
@@ -148,7 +146,10 @@ LeaderChoice LeaderRelay::choose_for_routed(Account& account, const MessageSourc
   } else if (target->state == State::open) {
     on_serving(*target, target->link, target->tenure);
   }
-  return hold(*target, account, source, publish);
+  const LeaderChoice choice =
+      target->hold_for_successor(context_.step.pool, account, source, publish, succession.is_copy);
+  schedule(*target, context_.step.now);
+  return choice;
 }
 
 // The sender's server knew no leader of the stream. The request leaves with the scope `only`, so
@@ -480,7 +481,9 @@ void LeaderRelay::release(Target& target) {
                   {}});
   }
   while (!target.held.empty()) {
-    send(target, target.held.pop());
+    if (const HeldMessage held = target.held.pop(); !target.has_executed(held)) {
+      send(target, held);
+    }
     answers_due_by_ = context_.step.now + answer_time;
   }
   ensure(target.state == State::releasing, "no notice arrives during a release");
@@ -496,7 +499,9 @@ void LeaderRelay::give_up(Target& target) {
   target.subscriptions.reset();
   target.held_batches.clear();
   while (!target.held.empty()) {
-    fail(target, target.held.pop());
+    if (const HeldMessage held = target.held.pop(); held.executed_in == 0) {
+      fail(target, held);
+    }
   }
 }
 

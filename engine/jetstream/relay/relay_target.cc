@@ -6,6 +6,7 @@
 #include "engine/jetstream/host/stream_table.h"
 #include "engine/jetstream/relay/request_kinds.h"
 #include "engine/peer/peer_link.h"
+#include "engine/trace/trace_headers.h"
 
 namespace rubus {
 
@@ -39,6 +40,26 @@ bool RelayTarget::continues_batch(const PublishCommand& publish) const {
   }
   const std::optional<BatchPart> part = read_batch_part(publish);
   return part.has_value() && !part->is_first && !held_batches.contains(part->id);
+}
+
+LeaderChoice RelayTarget::hold_for_successor(BlockPool& pool, Account& account,
+                                             const MessageSource& source,
+                                             const PublishCommand& publish, bool is_copy) {
+  if (!held.admits() || (is_copy && !is_led_here())) {
+    return {};
+  }
+  RewrittenPublish message(publish);
+  if (source.trace != nullptr) {
+    disable_trace(pool, message);
+  }
+  if (read_pull_text(publish).has_value()) {
+    message.set_reply({});  // +NXT: the sender's relay repeats the pull request
+  }
+  holds_output = holds_output && !held.empty();
+  held.push(
+      {KeptMessage::copy_of(pool, message.command()), &account, {}, is_copy ? tenure.term : 0});
+  return is_copy ? LeaderChoice()
+                 : LeaderChoice{LeaderChoice::Kind::held, LeaderScope::any, nullptr, held.gate()};
 }
 
 bool RelayTarget::subscribe(const StreamTable& streams) {

@@ -11,6 +11,7 @@
 #include "engine/jetstream/host/stream_subscriptions.h"
 #include "engine/jetstream/relay/held_message.h"
 #include "engine/jetstream/relay/leader_notice.h"
+#include "engine/routing/leader_router.h"
 
 namespace rubus {
 
@@ -36,6 +37,14 @@ struct RelayTarget {
   // A pausing leader waits for the end of the batches that it has open, until it repeats its
   // notice.
   bool continues_batch(const PublishCommand& publish) const;
+  // For a request that another server has sent to this one as the leader. With `is_copy`, this
+  // server executes it too. So it does if the queue is full.
+  LeaderChoice hold_for_successor(BlockPool& pool, Account& account, const MessageSource& source,
+                                  const PublishCommand& publish, bool is_copy);
+  // True for such a copy if no other leader has followed.
+  bool has_executed(const HeldMessage& message) const {
+    return message.executed_in != 0 && message.executed_in == tenure.term;
+  }
   // Returns false if the stand-ins are subscribed already, or the stream is not known yet.
   bool subscribe(const StreamTable& streams);
 

@@ -39,6 +39,9 @@ constexpr auto stream_operations = std::to_array<std::string_view>({next_operati
                                                                     "MQTT.LIST.",
                                                                     "MQTT.INFO.",
                                                                     "MQTT.DELETE."});
+constexpr auto read_operations =
+    std::to_array<std::string_view>({"DIRECT.GET.", "STREAM.INFO.", "STREAM.MSG.GET.",
+                                     "CONSUMER.INFO.", "CONSUMER.NAMES.", "CONSUMER.LIST."});
 
 }  // namespace
 
@@ -52,20 +55,18 @@ std::string_view stream_of_operation(std::string_view operation) {
   return {};
 }
 
-std::string_view stream_of_ack_or_read(std::string_view subject) {
-  static constexpr auto reads =
-      std::to_array<std::string_view>({"DIRECT.GET.", "STREAM.INFO.", "STREAM.MSG.GET.",
-                                       "CONSUMER.INFO.", "CONSUMER.NAMES.", "CONSUMER.LIST."});
+LateRequest read_late_request(std::string_view subject, std::string_view ack_scope) {
   if (subject.starts_with("$JS.ACK.")) {
     const std::optional<AckSubject> ack = read_ack_subject(subject);
-    return ack.has_value() ? ack->stream : std::string_view();
+    const bool is_own = ack.has_value() && (ack->scope.empty() || ack->scope == ack_scope);
+    return {is_own ? ack->stream : std::string_view(), true};
   }
   const std::string_view operation = api_operation_of(subject);
   const auto is_operation = [operation](std::string_view read) {
     return operation.starts_with(read);
   };
-  return std::ranges::any_of(reads, is_operation) ? stream_of_operation(operation)
-                                                  : std::string_view();
+  return {std::ranges::any_of(read_operations, is_operation) ? stream_of_operation(operation)
+                                                             : std::string_view()};
 }
 
 std::string reply_address_of(const PublishCommand& publish) {

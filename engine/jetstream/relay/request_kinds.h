@@ -12,8 +12,13 @@ namespace rubus {
 
 // The stream whose leader serves this API operation; empty if the meta leader does.
 std::string_view stream_of_operation(std::string_view operation);
-// Empty for other subjects. These are the requests that harm nothing if they are executed late.
-std::string_view stream_of_ack_or_read(std::string_view subject);
+
+// An ack or a read, which a later leader may execute.
+struct LateRequest {
+  std::string_view stream;  // empty for other subjects, and for an ack of another scope
+  bool is_ack = false;
+};
+LateRequest read_late_request(std::string_view subject, std::string_view ack_scope);
 
 // A stream does not answer a delivery that it stores.
 inline bool expects_answer(const PublishCommand& publish) {

@@ -88,12 +88,8 @@ class AsyncPublishers {
   std::uint64_t sent_ = 0;
 };
 
-void silence(TaskWorld& world, std::uint32_t leader, std::int64_t time_us) {
-  if (one_in(world, 2)) {
-    world.inject({FaultKind::freeze, {leader}, {}, time_us, 0});
-    return;
-  }
-  world.inject({FaultKind::partition, {leader}, {}, time_us, 0});
+void silence(TaskWorld& world, std::uint32_t leader, std::int64_t time_us, bool is_paused) {
+  world.inject({is_paused ? FaultKind::freeze : FaultKind::partition, {leader}, {}, time_us, 0});
 }
 
 // Returns the successor, at some point of a transfer over slow links.
@@ -121,7 +117,7 @@ void publish_through_a_hiccup(TaskWorld& world) {
   if (one_in(world, 3)) {  // the relays release what they hold to a successor that pauses
     world.inject({FaultKind::freeze, {step_down(world, leader, publishers)}, {}, time_us, 0});
   } else {
-    silence(world, leader, time_us);
+    silence(world, leader, time_us, one_in(world, 2));
   }
   publishers.publish_for(microseconds(time_us) + milliseconds(500), burst);
   publishers.require_one_answer_each();
@@ -166,19 +162,36 @@ void acknowledge_through_a_hiccup(TaskWorld& world) {
   worker.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "client.pull", number_text(jobs));
   worker.flush();
   world.wait(seconds(2));
+  const bool is_paused = one_in(world, 2);
   std::vector<std::string> requests;
-  worker.read([&](const Frame& frame) {
-    requests.push_back(frame.reply);
-    requests.emplace_back(one_in(world, 2) ? "$JS.API.CONSUMER.INFO.S.C"
-                                           : "$JS.API.DIRECT.GET.S.S.a");
-  });
-  require(requests.size() == 2 * jobs, "the worker has not got all jobs");
+  worker.read([&requests](const Frame& frame) { requests.push_back(frame.reply); });
+  require(requests.size() == jobs, "the worker has not got all jobs");
+  for (std::size_t count = 0; !is_paused && count < jobs; ++count) {  // a paused leader fails reads
+    requests.emplace(requests.begin() + draw(world, requests.size()),
+                     one_in(world, 2) ? "$JS.API.CONSUMER.INFO.S.C" : "$JS.API.DIRECT.GET.S.S.a");
+  }
   const std::int64_t time_us = 600'000 + draw(world, 2'200'000);
-  silence(world, leader, time_us);
+  silence(world, leader, time_us, is_paused);
   require_answers(world, worker, requests, microseconds(time_us));
   world.end_faults();
   const std::string info = world.api("CONSUMER.INFO.S.C");
   require(number_in(info, "num_ack_pending") == 0, "acks were lost: " + info);
+}
+
+// The leader checks its leadership after this pause, but keeps it. The publish fits only after the
+// ack.
+void keep_the_order_through_a_pause(TaskWorld& world) {
+  world.create_stream("S", R"(,"retention":"workqueue","max_msgs":1,"discard":"new")");
+  store_messages(world, "S.a", 1);
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"explicit"}})");
+  wait_for_replicas(world, "S");
+  const std::uint32_t leader = world.leader_of("S");
+  LoadConnection worker(world.stage(), world.nodes()[(leader + 1) % 3], "client", "client.*");
+  const std::string ack = world.request("$JS.API.CONSUMER.MSG.NEXT.S.C", "1").reply;
+  world.wait(seconds(2));
+  world.inject({FaultKind::freeze, {leader}, {}, 510'000, 0});
+  require_answers(world, worker, {ack, "S.a"}, milliseconds(100));
 }
 
 // The pause closes the follower's replication connections, but no route.
@@ -205,6 +218,10 @@ std::vector<Task> hiccup_tasks() {
           {.name = "outages/hiccup_acks",
            .play = acknowledge_through_a_hiccup,
            .nodes = {3, 3, 5},
+           .has_random_faults = false},
+          {.name = "outages/hiccup_order",
+           .play = keep_the_order_through_a_pause,
+           .nodes = {3},
            .has_random_faults = false},
           {.name = "outages/hiccup_upload",
            .play = upload_through_a_paused_follower,
