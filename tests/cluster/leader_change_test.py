@@ -294,7 +294,8 @@ class LeaderChange(StreamCase):
         leaving.sync()
         self.publish(third.connect(), "s.x", "the last message on the route to the leader")
         client.send("PUB job answer 0\r\n\r\n" * 200)
-        self.assertEqual(len(deliveries(leaving, client) + deliveries(staying, client, leaving)), 200)
+        served = deliveries(leaving, client) + deliveries(staying, client, leaving)
+        self.assertEqual(len(served), 200)
         self.assertEqual(deliveries(client, staying), [])
 
     def test_pulls_on_one_inbox_keep_the_sum_of_their_remainders_through_a_crash(self):

@@ -45,9 +45,10 @@ bool RelayTarget::continues_batch(const PublishCommand& publish) const {
 LeaderChoice RelayTarget::hold_for_successor(BlockPool& pool, Account& account,
                                              const MessageSource& source,
                                              const PublishCommand& publish, bool is_copy) {
-  if (!held.admits() || (is_copy && !is_led_here())) {
+  if (!held.admits()) {
     return {};
   }
+  is_copy = is_copy && is_led_here();  // a successor's notice can precede Raft's news of it
   RewrittenPublish message(publish);
   if (source.trace != nullptr) {
     disable_trace(pool, message);

@@ -171,8 +171,16 @@ void acknowledge_through_a_hiccup(TaskWorld& world) {
                      one_in(world, 2) ? "$JS.API.CONSUMER.INFO.S.C" : "$JS.API.DIRECT.GET.S.S.a");
   }
   const std::int64_t time_us = 600'000 + draw(world, 2'200'000);
+  LoadConnection sensor(
+      world.stage(), world.nodes()[(leader + 1 + world.random().below(2)) % world.nodes().size()],
+      "sensor", "unused");
+  world.wait(milliseconds(100));
   silence(world, leader, time_us, is_paused);
+  sensor.publish("S.a", {}, "reading");  // the leader may read this route first, with its notices
+  sensor.flush();
+  world.wait(milliseconds(10));
   require_answers(world, worker, requests, microseconds(time_us));
+  sensor.close();
   world.end_faults();
   const std::string info = world.api("CONSUMER.INFO.S.C");
   require(number_in(info, "num_ack_pending") == 0, "acks were lost: " + info);
