@@ -123,10 +123,6 @@ void RouteSession::greet_member(RouteInfo info) {
     return;
   }
   beside->on_peer_returned();
-  if (beside->is_suspect()) {  // after the greeting, the peer would take the refusal for a frame
-    close("the route between the two servers is still silent", false);
-    return;
-  }
   info_ = std::move(info);
   RouteConnect connect = own_connect();
   connect.server_name = context_.step.options->identity.server_name;
@@ -144,7 +140,9 @@ HistoryEvent& RouteSession::record_opening(EventKind kind) {
 
 void RouteSession::begin_member(MemberNode node) {
   if (const std::string trouble = members_.admit(node, is_dialed()); !trouble.empty()) {
-    link_.send_error(trouble);
+    if (!is_dialed()) {  // a peer that has accepted this server would take the text for a frame
+      link_.send_error(trouble);
+    }
     close(trouble, true);
     return;
   }

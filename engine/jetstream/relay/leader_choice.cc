@@ -94,8 +94,10 @@ bool is_api_request(const PublishCommand& publish, const MatchResult& wanted) {
 Succession find_succession(const CatalogueKeeper& catalogue, const StreamTable& streams,
                            const Account& account, std::string_view subject, bool was_paused) {
   const AccountStreams* const all = streams.find_account(account);
-  const LateRequest request =
-      all == nullptr ? LateRequest() : read_late_request(subject, all->ack_scope);
+  if (all == nullptr) {
+    return {};
+  }
+  const LateRequest request = read_late_request(subject, all->ack_scope);
   if (request.stream.empty()) {
     return {};
   }

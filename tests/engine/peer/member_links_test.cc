@@ -139,8 +139,10 @@ TEST(MemberLinks, return_only_beside_a_route_that_works) {
   stage.advance(seconds(20));
   MemberStage::Wire* const old_route = stage.wires(false)[0];
   old_route->is_silent = stage.wires(true)[0]->is_silent = true;
-  stage.advance(milliseconds(2050));
-  for (int turn = 0; turn < 100 && !stage.is_linked(); ++turn) {
+  stage.advance(milliseconds(3400));  // TCP may still deliver what the route holds
+  EXPECT_FALSE(stage.is_linked());
+  EXPECT_TRUE(old_route->ends[0].is_open && old_route->ends[1].is_open);
+  for (int turn = 0; turn < 200 && !stage.is_linked(); ++turn) {
     stage.advance(milliseconds(10));
   }
   EXPECT_TRUE(stage.is_linked());
@@ -197,7 +199,9 @@ TEST(SilentRoute, is_replaced_behind_a_proxy_once_the_peer_answers_elsewhere) {
   stage.advance(seconds(20));
   MemberStage::Wire* const route = stage.wires(false)[0];
   route->is_silent = route->is_acknowledged = stage.wires(true)[0]->is_silent = true;
-  stage.advance(milliseconds(3050));
+  stage.advance(milliseconds(3400));
+  EXPECT_TRUE(route->ends[0].is_open && route->ends[1].is_open);
+  stage.advance(seconds(2));
   EXPECT_FALSE(route->ends[0].is_open || route->ends[1].is_open);
   EXPECT_TRUE(stage.is_linked());
 }
