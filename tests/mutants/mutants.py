@@ -153,6 +153,17 @@ def overlapping(mutants):
     return later
 
 
+def grouped(build: str, sources: dict[str, str]) -> dict[str, str]:
+    """Joins the sources that the build compiles together, under the name of the first."""
+    sources = dict(sources)
+    for path in sorted(glob.glob(os.path.join(build, "unity", "*.cc"))):
+        with open(path, encoding="utf-8") as file:
+            included = re.findall(r'^#include "(.+\.cc)"$', file.read(), re.M)
+        if members := [name for name in included if name in sources]:
+            sources[members[0]] = "".join([sources.pop(name) for name in members])
+    return sources
+
+
 def compile_sources(build, folder, mutants):
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as file:
         commands = {os.path.relpath(os.path.join(each["directory"], each["file"]), ROOT): each
@@ -173,7 +184,7 @@ def compile_sources(build, folder, mutants):
         subprocess.run(cache + words, cwd=entry["directory"], env=environment, check=True)
         return source + ".o"
 
-    sources = {**changed_sources(mutants), "choice.cc": CHOICE}
+    sources = {**grouped(build, changed_sources(mutants)), "choice.cc": CHOICE}
     with ThreadPoolExecutor(JOBS) as pool:
         return list(pool.map(compile_one, sources, sources.values()))
 
