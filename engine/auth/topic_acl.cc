@@ -11,7 +11,8 @@ namespace {
 
 bool acl_entry_matches(std::string_view pattern, std::string_view subject) {
   return (!subject.starts_with('$') || pattern.starts_with('$')) &&
-         (subject_matches(pattern, subject) || mqtt::parent_subject(pattern) == subject);
+         (subject_matches(pattern, subject) ||
+          subject_matches(mqtt::parent_subject(pattern), subject));
 }
 
 // As in Mosquitto, the only topic under $SYS that a client may write is the state of a bridge.

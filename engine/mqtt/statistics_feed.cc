@@ -100,7 +100,7 @@ void StatisticsFeed::send(const std::vector<Filter*>& filters, const Figure& fig
   for (const Filter* const filter : filters) {
     if ((has_changed || filter->awaits_statistics) &&
         (subject_matches(filter->subject(), figure.subject) ||
-         parent_subject(filter->subject()) == figure.subject)) {
+         subject_matches(parent_subject(filter->subject()), figure.subject))) {
       is_due = true;
       is_new = is_new || filter->awaits_statistics;
       if (filter->options.identifier != 0) {

@@ -121,6 +121,7 @@ def broker_statistics_follow_accounts_and_permissions(t):
     other.message(payload=b"1", retain=True)
     t.connect(**B)
     other.message(payload=b"2", retain=False)
+    t.connect(**A).subscribe("$SYS/+/uptime/#").message(retain=True)
     reader = t.connect(username="reader", password="reader", propagate=False).subscribe("$SYS/#")
     equal(list(read_statistics(reader, "version")), ["version"])
     for client in (reader, everything):

@@ -26,10 +26,12 @@ topic #
 user lamp
 topic read home/#
 topic deny home/secret/+
+topic deny home/+/lock/#
 topic write  living room/v1.2
 topic shared/lamp
 user sensor
 topic write air/+
+topic zigbee/+/#
 user lamp
 topic read read
 pattern write device/%c/state
@@ -41,7 +43,8 @@ pattern read shared/+
 TOPICS = ["public", "public/a", "home", "home/door", "home/secret", "home/secret/code",
           "living room/v1.2", "shared/lamp", "shared/sensor", "air/1", "air/1/2", "read",
           "device/lamp-1/state", "device/a/b/state", "device/other/state", "user/lamp",
-          "user/lamp/a", "user/lamp/locked", "user/sensor/a", "user//a"]
+          "user/lamp/a", "user/lamp/locked", "user/sensor/a", "user//a", "home/door/lock",
+          "home/door/lock/set", "zigbee", "zigbee/lamp", "zigbee/lamp/set"]
 CLIENTS = [("lamp", "lamp-1"), ("lamp", "a/b"), ("sensor", "+"), ("sensor", "s"), (None, "guest"),
            ("stranger", "x")]
 
