@@ -156,6 +156,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/outage_tasks.cc
   tasks/oversized_tasks.cc
   tasks/read_tasks.cc
+  tasks/replicas/placement_tasks.cc
   tasks/replicas/scaling_tasks.cc
   tasks/requests/cumulative_ack_tasks.cc
   tasks/requests/deletion_tasks.cc

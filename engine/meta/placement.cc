@@ -57,14 +57,19 @@ bool has_tags(const CatalogueNode& node, const std::vector<std::string>& tags) {
   });
 }
 
+bool refuses_replicas(const CatalogueNode& node) {
+  return std::ranges::any_of(
+      node.tags, [](const std::string& tag) { return equals_ignoring_case("!jetstream", tag); });
+}
+
 std::vector<MemberId> place(const Catalogue& catalogue, const std::vector<MemberId>& present,
                             const PlacementRequest& request) {
   std::vector<Candidate> candidates;
   for (const auto& [member, node] : catalogue.nodes()) {
     const bool is_kept = has(request.kept, member);
     const bool is_present = has(present, member);
-    const bool may_be_added =
-        (is_present || has(request.offline, member)) && !has(request.full, member);
+    const bool may_be_added = (is_present || has(request.offline, member)) &&
+                              !has(request.full, member) && !refuses_replicas(node);
     const std::vector<std::string>& tags =
         is_kept && request.tags_of_kept.has_value() ? *request.tags_of_kept : request.tags;
     if ((is_kept || may_be_added) && has_tags(node, tags)) {

@@ -30,6 +30,8 @@ struct PlacementRequest {
 };
 
 bool has_tags(const CatalogueNode& node, const std::vector<std::string>& tags);
+// A server with the tag "!jetstream" keeps its replicas, but gets no new ones.
+bool refuses_replicas(const CatalogueNode& node);
 
 // Empty: there are not enough nodes. `present`: those that can be reached now.
 std::vector<MemberId> place(const Catalogue& catalogue, const std::vector<MemberId>& present,

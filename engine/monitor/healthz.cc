@@ -263,8 +263,10 @@ bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& wa
   if (stream == nullptr || problems.size() >= problems_max) {
     return false;
   }
-  if (walks.checks_placement && problems.empty() && may_be_assigned(facts, id, *stream)) {
-    problems.push_back({503, "JETSTREAM", std::string(health_reasons::membership_change)});
+  if (walks.checks_placement && problems.empty()) {
+    if (std::string trouble = placement_trouble(facts, id, *stream); !trouble.empty()) {
+      problems.push_back({503, "JETSTREAM", std::move(trouble)});
+    }
   }
   const Replication& shared = *facts.jetstream.replication();
   const std::string& name = stream->config.name;

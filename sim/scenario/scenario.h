@@ -329,7 +329,8 @@ struct Scenario {
   // A task (sim/tasks/task.h) replaces steps and workloads. It has no text form.
   std::function<void(TaskWorld&)> task;
   std::string task_name;
-  std::function<void(std::uint32_t node, Options&)> configure_node;  // of a task; may be empty
+  std::function<void(std::uint32_t node, Options&)> configure_node;    // of a task; may be empty
+  std::function<void(std::uint32_t node, Options&)> reconfigure_node;  // after it, for a restart
 };
 
 std::string scenario_text(const Scenario& scenario);

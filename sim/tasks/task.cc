@@ -103,6 +103,7 @@ std::vector<Task> all_tasks() {
                           watcher_tasks,
                           hiccup_tasks,
                           address_tasks,
+                          placement_tasks,
                           scaling_tasks}) {
     const std::vector<Task> tasks = list();
     all.insert(all.end(), tasks.begin(), tasks.end());

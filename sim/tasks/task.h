@@ -55,6 +55,7 @@ std::vector<Task> mqtt_stream_tasks();
 std::vector<Task> mqtt_tasks();
 std::vector<Task> network_tasks();
 std::vector<Task> pause_tasks();
+std::vector<Task> placement_tasks();
 std::vector<Task> scaling_tasks();
 std::vector<Task> operator_tasks();
 std::vector<Task> outage_tasks();

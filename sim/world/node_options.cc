@@ -231,6 +231,9 @@ Options node_options(const Scenario& scenario, const NodeStart& start) {
   if (scenario.configure_node != nullptr) {
     scenario.configure_node(start.node, options);
   }
+  if (scenario.reconfigure_node != nullptr && start.epoch > 1) {
+    scenario.reconfigure_node(start.node, options);
+  }
   return options;
 }
 

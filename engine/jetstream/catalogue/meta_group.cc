@@ -10,14 +10,17 @@
 #include "engine/meta/placement.h"
 #include "engine/meta/promises.h"
 #include "engine/routing/pattern_set.h"
+#include "engine/text/quoted.h"
 
 namespace rubus {
 
 namespace {
 
-ApiError placement_error(const PlacementRequest& request, bool lacks_unique_tags,
-                         bool lacks_memory = false) {
+ApiError placement_error(const Catalogue& catalogue, const PlacementRequest& request,
+                         bool lacks_unique_tags, bool lacks_memory = false) {
+  const auto is_excluded = [](const auto& node) { return refuses_replicas(node.second); };
   std::string text = "no suitable peers for placement";
+  text.append(std::ranges::any_of(catalogue.nodes(), is_excluded) ? ", exclude tag set" : "");
   text.append(request.full.empty() ? "" : ", insufficient storage");
   text.append(lacks_memory ? ", insufficient memory" : "");
   text.append(lacks_unique_tags ? ", server tag not unique" : "");
@@ -99,15 +102,18 @@ StreamWanted current_assignment(GroupId group, const CatalogueStream& stream) {
 
 namespace {
 
+// The tags of the present members and the cluster's name may have changed since the stream was
+// placed. They count only if `checks_members`, so that they do not prevent the repair of a replica.
 std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& wanted,
                                  MemberId excluded, std::vector<MemberId> offline,
-                                 const std::vector<std::string>& tags) {
+                                 const std::vector<std::string>& tags, bool checks_members) {
   const MetaGroup& metadata = *context.metadata;
   const Placement& placement = wanted.config.placement;
   PlacementRequest request;
   request.replicas = static_cast<std::size_t>(wanted.config.replicas);
   request.kept = wanted.members;
-  request.tags_of_kept = request.tags = placement.tags;
+  request.tags_of_kept = checks_members ? placement.tags : std::vector<std::string>();
+  request.tags = placement.tags;
   request.tags.insert(request.tags.end(), tags.begin(), tags.end());
   // An offline server's capacity is unknown, and is taken to be this one's.
   SortedMap<MemberId, StorageRoom> rooms = metadata.rooms();
@@ -134,8 +140,9 @@ std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& 
   std::erase(request.kept, excluded);
   std::erase(present, excluded);
   if (!apply_max_ha_assets(context, wanted, present) ||
-      (!placement.cluster.empty() && placement.cluster != context.step.cluster_name)) {
-    return placement_error(request, false);
+      (checks_members && !placement.cluster.empty() &&
+       placement.cluster != context.step.cluster_name)) {
+    return placement_error(metadata.latest(), request, false);
   }
   const std::vector<MemberId> without_memory =
       servers_without_memory(context.growth, context.catalogue->self(), metadata.latest(), wanted);
@@ -145,8 +152,16 @@ std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& 
   if (members.empty()) {
     // unique_tag is the cause only if placement succeeds without it.
     request.unique_tag.clear();
-    return placement_error(request, !place(metadata.latest(), present, request).empty(),
+    return placement_error(metadata.latest(), request,
+                           !place(metadata.latest(), present, request).empty(),
                            !without_memory.empty());
+  }
+  if (const MemberId survivor = find_pair_survivor(metadata, wanted.group);
+      survivor != MemberId() && !std::ranges::contains(members, survivor)) {
+    return api_errors::no_suitable_peers.with(
+        "server " + in_quotes(metadata.latest().find(survivor)->server_name) +
+        " has the only reachable copy; start or remove the other server, and wait for the second "
+        "replica");
   }
   wanted.members = std::move(members);
   return std::nullopt;
@@ -154,10 +169,31 @@ std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& 
 
 }  // namespace
 
+MemberId find_pair_survivor(const MetaGroup& metadata, GroupId group) {
+  const CatalogueStream* const stream = metadata.latest().find(group);
+  if (stream == nullptr || stream->config.storage != StorageKind::file) {
+    return {};
+  }
+  const StreamMove* const move = metadata.latest().find_move(group);
+  std::vector<MemberId> holders = move == nullptr ? stream->members : move->members;
+  const std::vector<MemberId> present = metadata.present();
+  const auto is_absent = [&present](MemberId each) {
+    return !std::ranges::contains(present, each);
+  };
+  return holders.size() == 2 && std::erase_if(holders, is_absent) == 1 &&
+                 std::ranges::contains(stream->members, holders.front()) &&
+                 metadata.latest().find(holders.front()) != nullptr
+             ? holders.front()
+             : MemberId();
+}
+
 std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWanted& wanted,
                                        MemberId excluded,
                                        const std::vector<std::string>& tags_of_added) {
-  return place_on(context, wanted, excluded, {}, tags_of_added);
+  const CatalogueStream* const stream = context.metadata->latest().find(wanted.group);
+  const bool has_new_placement =
+      stream == nullptr || stream->config.placement != wanted.config.placement;
+  return place_on(context, wanted, excluded, {}, tags_of_added, has_new_placement);
 }
 
 std::optional<ApiError> place_requested_replicas(const JetStreamContext& context,
@@ -169,7 +205,7 @@ std::optional<ApiError> place_requested_replicas(const JetStreamContext& context
       offline.push_back(member);
     }
   }
-  return place_on(context, wanted, {}, std::move(offline), {});
+  return place_on(context, wanted, {}, std::move(offline), {}, true);
 }
 
 std::optional<ApiError> check_subject_overlap(JetStreamContext& context, const Catalogue& catalogue,

@@ -70,8 +70,11 @@ NodeReport ReportExchange::report_for(MemberId receiver) const {
   report.offers_streams = offers_streams_;
   report.is_stopping = is_stopping_ || is_impaired_;
   report.peers = catalogue.feature_level() >= feature::peer_counts ? peers_.size() : 0;
-  report.is_receiver_removed = catalogue.is_dismissed(receiver, NodeGone::every_process) &&
-                               !catalogue.is_moving_off(receiver);
+  // The receiver stops at this news. While it votes, the metadata may need it for a quorum.
+  report.is_receiver_removed =
+      catalogue.is_dismissed(receiver, NodeGone::every_process) &&
+      !catalogue.is_moving_off(receiver) &&
+      !context_.catalogue->group().committed_membership().is_voter(receiver);
   for (const auto& [name, account] : streams_.accounts()) {
     if ((!account->by_name.empty() || account->requests > 0) && account->is_enabled) {
       report.accounts[name] = {account->stored, 0, account->requests, account->refusals};

@@ -28,6 +28,7 @@ inline constexpr std::string_view stream_unavailable = "could not be recovered";
 inline constexpr std::string_view account_missing = "its account is not configured on this server";
 inline constexpr std::string_view replica_empty = "this replica has received no data yet";
 inline constexpr std::string_view replica_receiving = "this replica is receiving a snapshot";
+inline constexpr std::string_view replica_unplaced = "cannot restore a replica";
 inline constexpr std::string_view no_stream_leader = "the stream has no leader";
 inline constexpr std::string_view commit_unknown = "waiting for the leader's commit index";
 inline constexpr std::string_view replica_lagging = "entries behind its leader";

@@ -131,16 +131,28 @@ std::string replica_trouble(const MonitorFacts& facts, GroupId id, const Catalog
              : number_text(group->lag()) + " " + std::string(health_reasons::replica_lagging);
 }
 
-bool may_be_assigned(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream) {
+std::string placement_trouble(const MonitorFacts& facts, GroupId id,
+                              const CatalogueStream& stream) {
   const Replication& shared = *facts.jetstream.replication();
   const Catalogue& catalogue = shared.catalogue().certain();
   const auto is_known = [&catalogue](MemberId member) { return catalogue.find(member) != nullptr; };
   if (std::ranges::count_if(stream.members, is_known) >= stream.config.replicas ||
       is_kept_here(shared, stream) || has_lost_quorum(catalogue, id, stream)) {
-    return false;
+    return {};
   }
   StreamWanted wanted = current_assignment(id, stream);
-  return !place_replacements(facts.jetstream.context(), wanted).has_value();
+  const std::optional<ApiError> error = place_replacements(facts.jetstream.context(), wanted);
+  if (!error.has_value()) {
+    return std::string(health_reasons::membership_change);
+  }
+  // An operator who removes a server has chosen to have fewer replicas.
+  const auto is_replaced = [&](MemberId member) {
+    return !is_known(member) && !catalogue.is_dismissed(member, {});
+  };
+  return std::ranges::any_of(stream.members, is_replaced)
+             ? "JetStream stream '" + stream.account + " > " + stream.config.name + "' " +
+                   with_details(health_reasons::replica_unplaced, ": ") + error->description
+             : std::string();
 }
 
 bool is_joining(const CatalogueKeeper& keeper) {

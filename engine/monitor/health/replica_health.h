@@ -13,8 +13,9 @@ bool is_kept_here(const Replication& shared, const CatalogueStream& stream);
 bool lacks_account(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream);
 // What this server lacks of a stream that it is to keep; empty: nothing.
 std::string replica_trouble(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream);
-// True if the stream lacks a replica, which the meta leader may still assign to this server.
-bool may_be_assigned(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream);
+// Not empty if the stream lacks a replica that the meta leader may still assign to this server, or
+// if no server qualifies for the replica of a replaced disk.
+std::string placement_trouble(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream);
 // True while this server joins, or replaces its former self.
 bool is_joining(const CatalogueKeeper& keeper);
 
