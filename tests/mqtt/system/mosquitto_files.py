@@ -31,7 +31,7 @@ topic write  living room/v1.2
 topic shared/lamp
 user sensor
 topic write air/+
-topic zigbee/+/#
+topic write zigbee/+/#
 user lamp
 topic read read
 pattern write device/%c/state
