@@ -5,7 +5,7 @@ import json
 import random
 from pathlib import Path
 
-from backup_case import PEER, BackupCase, header, main, peer_needs_tar, rubus, sp
+from backup_case import HOUR_NS, PEER, BackupCase, header, main, peer_needs_tar, rubus, sp
 
 
 class Backups(BackupCase):
@@ -128,6 +128,20 @@ class Backups(BackupCase):
             self.must(client, "CONSUMER.INFO.S.C")
             subjects = [self.request(client, pull, "1", wait_s=20).subject for _ in range(3)]
             self.assertEqual(subjects, ["S.failing"] * 3, node.name)
+
+    def test_a_nak_without_a_delay_is_redelivered_at_once_after_a_restore(self):
+        own, *targets = [self.servers(binary)[0] for binary in (rubus(), rubus(), PEER)]
+        client = own.connect()
+        self.add_stream(client, "S")
+        self.add_consumer(client, "S", "C", ack_wait=HOUR_NS)
+        for text in ("in progress", "returned"):
+            self.put(client, "S.a", text)
+            message = self.request(client, "$JS.API.CONSUMER.MSG.NEXT.S.C", "1", wait_s=20)
+        self.request(client, message.reply, "-NAK", wait_s=20)
+        self.nats(own, "stream", "backup", "S", "saved")
+        for node in targets:
+            self.nats(node, "stream", "restore", "saved")
+            self.assertEqual(self.fetch(node.connect(), "S", "C", ack=True), "returned")
 
     def test_a_replicated_memory_stream_is_restored(self):
         node = self.servers(rubus(), 3)[0]

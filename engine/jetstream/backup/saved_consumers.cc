@@ -68,7 +68,7 @@ WallTime saved_time(const ConsumerConfig& config, const PendingMessage& message)
   if (!archive::is_valid_time(message.since)) {
     return {};
   }
-  if (message.nak_delay.value_or(Duration()) <= Duration()) {
+  if (!message.nak_delay.has_value()) {
     return message.since;
   }
   const std::int64_t start = message.since.nanoseconds;
