@@ -343,6 +343,17 @@ class LeaderChange(StreamCase):
             pass
         self.assertIn(b"NATS/1.0 503", message.headers)
 
+    def test_a_schedule_that_maps_to_its_own_subject_waits_under_every_leader(self):
+        leader, *_ = self.start(allow_msg_schedules=True,
+                                subject_transform={"src": "s.run", "dest": "s.plan"})
+        self.request(self.admin, "s.plan", "x", b"NATS/1.0\r\nNats-Schedule-Target: s.run\r\n"
+                     b"Nats-Schedule: @at 2020-01-01T00:00:00Z\r\n\r\n")
+        self.wait_log([leader], "maps to its own subject")
+        config = self.ask(self.admin, "STREAM.INFO.S")["config"] | {"subject_transform": None}
+        self.ask(self.admin, "STREAM.UPDATE.S", json.dumps(config), lambda a: "error" not in a)
+        self.ask(self.admin, "STREAM.MSG.GET.S", '{"last_by_subj": "s.run"}',
+                 until=lambda a: "message" in a)
+
     def test_without_a_quorum_nothing_waits(self):
         leader, home, third = self.start()
         client = home.connect(no_responders=True, headers=True).sub("answer").sync()

@@ -236,14 +236,13 @@ void StoredMessageJobs::produce(std::uint64_t sequence, const MessageView& sched
       admission_.stored_subject(header_value(schedule.headers(), "Nats-Schedule-Target"));
   message.header_size = static_cast<std::uint32_t>(body.size());
   message.body = body.append(content.payload()).append("\r\n");
-  if (message.subject == schedule.subject) {  // by subject_transform; it could never end
-    stream_.schedules().erase(sequence);
-    context_.drops.add(replica_.account().name(), stream_.config().name,
-                       "the target of a schedule maps to its own subject");
-    return;
-  }
   // The stored message sets the real time, on every replica.
   stream_.schedules().set(sequence, wall + refusal_retry);
+  if (message.subject == schedule.subject) {  // by subject_transform; it could never end
+    context_.drops.add(replica_.account().name(), stream_.config().name,
+                       "a scheduled message is postponed: its target maps to its own subject");
+    return;
+  }
   // The last occurrence replaces its schedule, so jobs that have filled the storage still run.
   const PublishHeaders headers = read_publish_headers(message.headers());
   const std::uint64_t bytes = stream_.size_of(message);
