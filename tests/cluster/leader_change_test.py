@@ -343,6 +343,11 @@ class LeaderChange(StreamCase):
             pass
         self.assertIn(b"NATS/1.0 503", message.headers)
 
+    def change_leader(self, name="S"):
+        former = self.leader(self.admin, name)
+        self.ask(self.admin, f"STREAM.LEADER.STEPDOWN.{name}", until=lambda a: a.get("success"))
+        sp.wait_until(lambda: self.leader(self.admin, name) is not former, "another leader")
+
     def test_a_schedule_that_maps_to_its_own_subject_waits_under_every_leader(self):
         leader, *_ = self.start(allow_msg_schedules=True,
                                 subject_transform={"src": "s.run", "dest": "s.plan"})
@@ -353,6 +358,19 @@ class LeaderChange(StreamCase):
         self.ask(self.admin, "STREAM.UPDATE.S", json.dumps(config), lambda a: "error" not in a)
         self.ask(self.admin, "STREAM.MSG.GET.S", '{"last_by_subj": "s.run"}',
                  until=lambda a: "message" in a)
+
+    def test_blocked_keys_are_reported_without_a_pull(self):
+        self.start()
+        self.add_consumer("K", ack_wait=10**12, metadata={"rubus.order_by": "subject"})
+        for subject in ("s.a", "s.a", "s.b"):
+            self.publish(self.admin, subject, "x")
+        for _ in range(2):
+            self.request(self.admin, "$JS.API.CONSUMER.MSG.NEXT.S.K", "1", wait_s=sp.DEADLINE_S)
+        before = self.ask(self.admin, "CONSUMER.INFO.S.K")["rubus"]
+        self.assertEqual([each["key"] for each in before["blocked_keys"]], ["s.a"])
+        self.change_leader()
+        self.ask(self.admin, "CONSUMER.INFO.S.K",
+                 until=lambda a: a.get("rubus", {}).get("num_blocked_keys") == 1)
 
     def test_without_a_quorum_nothing_waits(self):
         leader, home, third = self.start()

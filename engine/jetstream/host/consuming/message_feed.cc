@@ -72,8 +72,9 @@ void MessageFeed::end_round() {
     prune_displaced();
   }
   if (order_ != nullptr) {
+    const bool has_keys = order_->update_keys();  // blocked keys are reported without a pull too
     order_->request_commit();
-    is_delayed_ = is_delayed_ || order_->awaits_commit();
+    is_delayed_ = is_delayed_ || !has_keys || order_->awaits_commit();
   }
   if (pacer_.is_active() && consumer_.backlog() == 0) {
     pacer_.end_replay();

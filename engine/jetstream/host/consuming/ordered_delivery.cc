@@ -71,7 +71,7 @@ bool OrderedDelivery::has_work_left() {
 }
 
 // Finds the keys of what is pending or held back. Returns false if it has to continue later.
-bool OrderedDelivery::complete_keys() {
+bool OrderedDelivery::complete_keys(bool may_release) {
   constexpr std::uint64_t none = std::numeric_limits<std::uint64_t>::max();
   const MessageTable& messages = home_.stream().messages();
   const SortedSet<std::uint64_t>& held = consumer_.deferred().held();
@@ -99,8 +99,11 @@ bool OrderedDelivery::complete_keys() {
       keys_.add_inherited(sequence, keys_.key_of(subject));
     } else if (consumer_.filter().matches(subject)) {
       keys_.add_waiting(sequence, subject, {sequence, 0});
-    } else {
+    } else if (may_release) {
       home_.writer().record_event(consumer_, {ConsumerEvent::Kind::released, sequence});
+    } else {
+      from = sequence;
+      return false;
     }
   }
   return true;
@@ -123,6 +126,17 @@ bool OrderedDelivery::add_copies_before(std::uint64_t sequence) {
   return keys_.last_copy() != last;
 }
 
+bool OrderedDelivery::update_keys() {
+  if (!keys_.incomplete_from().has_value()) {
+    return true;
+  }
+  if (consumer_.unread().is_counting() || home_.is_busy() || !complete_keys(false)) {
+    return false;
+  }
+  add_copies_before(consumer_.unread().first());
+  return true;
+}
+
 // However short memory is, a few blocked keys do not stop the others at once.
 bool OrderedDelivery::may_hold_back() const {
   constexpr std::size_t guaranteed = 64;
@@ -137,7 +151,7 @@ bool OrderedDelivery::may_hold_back() const {
 
 NextChoice OrderedDelivery::choose() {
   NextChoice choice{.is_delayed = true};
-  if (complete_keys() && !keys_.is_all_blocked()) {
+  if (complete_keys(true) && !keys_.is_all_blocked()) {
     choice = choose_due_or_next();
   }
   is_waiting_ = !choice.message.has_value();

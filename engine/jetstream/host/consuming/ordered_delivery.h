@@ -30,6 +30,9 @@ class OrderedDelivery {
   bool awaits_commit() const { return is_resting_ || keys_.awaits_commit(); }
   // It looks no further before the next commit, whatever is acknowledged meanwhile.
   bool is_resting() const { return is_resting_; }
+  // Finds the keys of what the consumer already has, as choose() does first, but releases no
+  // message that a new filter excludes. Returns false if it has to continue later.
+  bool update_keys();
   NextChoice choose();
   // The first delivery of the last choice.
   void on_delivered(std::uint64_t sequence) { keys_.add_pending(sequence, chosen_key_); }
@@ -43,7 +46,7 @@ class OrderedDelivery {
  private:
   void resume_redelivery(std::uint64_t sequence);
   bool has_work_left();
-  bool complete_keys();
+  bool complete_keys(bool may_release);
   bool add_copies_before(std::uint64_t sequence);
   NextChoice choose_due_or_next();
   NextChoice choose_by_key();
