@@ -372,6 +372,19 @@ class LeaderChange(StreamCase):
         self.ask(self.admin, "CONSUMER.INFO.S.K",
                  until=lambda a: a.get("rubus", {}).get("num_blocked_keys") == 1)
 
+    def test_a_new_leader_refuses_an_object_whose_chunk_was_refused(self):
+        self.start()
+        self.create(self.admin, "OBJ_B", subjects=["$O.B.>"], max_bytes=2000, discard="new")
+
+        def put(subject, payload):
+            reply = self.request(self.admin, f"$O.B.{subject}", payload, wait_s=sp.DEADLINE_S)
+            return json.loads(reply.payload).get("error", {}).get("description")
+        self.assertEqual([put("C.n", "x" * 1200) for _ in range(2)],
+                         [None, "maximum bytes exceeded"])
+        self.change_leader("OBJ_B")
+        self.assertEqual(put("M.a", '{"nuid": "n", "chunks": 2}'), "object is missing chunks")
+        self.assertIsNone(put("M.b", '{"nuid": "n", "chunks": 1}'))
+
     def test_without_a_quorum_nothing_waits(self):
         leader, home, third = self.start()
         client = home.connect(no_responders=True, headers=True).sub("answer").sync()

@@ -108,6 +108,12 @@ void ObjectGuard::remember(SlimDeque<std::uint64_t>& hashes, std::uint64_t hash)
   memory_.set(2 * (abandoned_.size() + reads_.size()) * sizeof(hash));
 }
 
+// The previous leader may have refused, lost or purged chunks of an upload that continues here.
+void ObjectGuard::on_leading(WallTime now) {
+  counts_all_until_ =
+      stream_.messages().empty() ? WallTime() : stream_.stamp(now) + recent_upload_age_max;
+}
+
 void ObjectGuard::on_refusal(const ApiError& error) {
   if (is_object_store(stream_)) {
     failure_ = std::make_unique<ApiError>(error);
@@ -125,7 +131,7 @@ std::optional<ApiError> ObjectGuard::check_publish(const MessageView& message) {
   }
   // A copy of a bucket may begin with an object whose first chunks have expired.
   if (failure_ == nullptr && stored_count(stream_, message.subject) == 0 &&
-      !is_abandoned(hash_of(chunks->subject))) {
+      message.time >= counts_all_until_ && !is_abandoned(hash_of(chunks->subject))) {
     return std::nullopt;
   }
   if (std::cmp_greater_equal(stored_count(stream_, chunks->subject), chunks->count)) {

@@ -49,6 +49,7 @@ class ObjectGuard {
   ObjectGuard(const Stream& stream, const RecentUploads& uploads, MemoryBudget& budget)
       : stream_(stream), uploads_(uploads), memory_(budget, MemoryUse::streams) {}
 
+  void on_leading(WallTime now);
   void on_refusal(const ApiError& error);
   std::optional<ApiError> check_publish(const MessageView& message);
   // A client that reads the metadata and then purges its chunks means it: Gnat replaces that way.
@@ -63,6 +64,7 @@ class ObjectGuard {
   const Stream& stream_;
   const RecentUploads& uploads_;
   std::unique_ptr<ApiError> failure_;  // the latest since an upload succeeded
+  WallTime counts_all_until_;
   // Hashes of the chunks that clients have lately purged, or tried to mark as deleted. A purge can
   // overtake the rest of its upload. A full bucket refuses the mark, and nats-py then purges
   // anyway.

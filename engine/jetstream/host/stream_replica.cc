@@ -66,6 +66,7 @@ void StreamReplica::begin_leading() {
   led_since_ = context_.step.wall;
   inherited_sequence_ = stream().last_sequence();
   replies_.on_leading();
+  objects_.on_leading(led_since_);
 }
 
 void StreamReplica::answer(std::string_view reply, std::string_view text) {
