@@ -1,5 +1,6 @@
 """Backup and restore with the nats CLI, between Rubus and nats-server and under faults."""
 
+import collections
 import itertools
 import json
 import random
@@ -97,6 +98,44 @@ class Backups(BackupCase):
         run(restored, "O.later", 3)  # it runs after those that are overdue
         last = self.must(restored, "STREAM.MSG.GET.M", {"last_by_subj": "O.run"})["message"]
         self.assertEqual(last["seq"], 6)
+
+    def test_inactive_schedules_stay_inactive_after_a_restore(self):
+        if peer_needs_tar():
+            self.skipTest("a tar archive does not list the active schedules")
+        own, second, third = [self.servers(rubus())[0] for _ in range(3)]
+        (peer,), client = self.servers(PEER), own.connect()
+
+        def schedule(client, name, pattern="@every 1s"):
+            self.put(client, f"O.plan.{name}", "x",
+                     header(f"Nats-Schedule: {pattern}\r\nNats-Schedule-Target: O.run.{name}"))
+
+        def runs(client):
+            info = self.must(client, "STREAM.INFO.M", {"subjects_filter": "O.run.*"})
+            return collections.Counter(info["state"].get("subjects", {}))
+
+        self.add_stream(client, "O", allow_msg_schedules=True)
+        self.must(client, "STREAM.CREATE.M", {"name": "M", "mirror": {"name": "O"}})
+        schedule(client, "mirrored")
+        self.ask(client, "STREAM.INFO.M", until=lambda a: a["state"]["messages"] > 0)
+        self.must(client, "STREAM.DELETE.O")
+        self.must(client, "STREAM.UPDATE.M",
+                  {"name": "M", "subjects": ["O.>"], "allow_msg_schedules": True})
+        for name in ("older", "stopped", "newer"):
+            schedule(client, name)
+        stop = self.put(client, "O.plan.stopped")["seq"]
+        self.must(client, "STREAM.MSG.DELETE.M", {"seq": stop})
+        for source, target in ((own, second), (second, third)):
+            before = runs(source.connect())
+            self.copy_account(source, target)
+            target.server.stop()
+            client = target.start().connect()
+            schedule(client, target.name, "@every 2s")  # the others are due earlier
+            self.ask(client, "STREAM.MSG.GET.M", f'{{"last_by_subj": "O.run.{target.name}"}}',
+                     until=lambda a: "message" in a)
+            self.must(client, "STREAM.PURGE.M", {"filter": f"O.plan.{target.name}"})
+            self.assertEqual(set(runs(client) - before) - {f"O.run.{target.name}"},
+                             {"O.run.older", "O.run.newer"})
+        self.nats(peer, "account", "restore", f"from-{own.name}")
 
     def test_delivery_counts_move_in_both_directions(self):
         nodes = [self.servers(binary)[0] for binary in (PEER, rubus(), PEER)]

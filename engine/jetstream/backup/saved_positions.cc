@@ -1,12 +1,39 @@
 #include "engine/jetstream/backup/saved_positions.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 
 #include "engine/archive/message_block.h"
 #include "engine/jetstream/host/sourcing/origin_protocol.h"
 
 namespace rubus {
+
+namespace {
+
+// After a restore, the table keeps an inactive schedule until it is due.
+archive::SourceState save_schedules(const StreamHost& host) {
+  const Stream& stream = host.stream();
+  const ScheduleTable::Queue& queue = stream.schedules().queue();
+  const SourcePosition note = host.state().source_positions().find(std::string(schedules_note));
+  const ActiveSchedules restored = ActiveSchedules::read(note.identity);
+  SortedSet<std::uint64_t> oldest;
+  oldest.insert(stream.last_sequence() + 1);
+  for (const auto& [due, sequence] : queue) {
+    const bool is_full = oldest.size() == ActiveSchedules::size_max;
+    if ((!is_full || sequence < *oldest.rbegin()) && !restored.excludes(sequence)) {
+      if (is_full) {
+        oldest.erase(std::prev(oldest.end()));
+      }
+      oldest.insert(sequence);
+    }
+  }
+  const WallTime first_due = queue.empty() ? stream.last_time() : queue.begin()->first;
+  const ActiveSchedules active{std::vector<std::uint64_t>(oldest.begin(), oldest.end())};
+  return {note.key, std::max(schedules_finished_before(first_due), note.sequence), active.text()};
+}
+
+}  // namespace
 
 std::vector<archive::SourceState> save_positions(const StreamHost& host) {
   const Stream& stream = host.stream();
@@ -21,26 +48,30 @@ std::vector<archive::SourceState> save_positions(const StreamHost& host) {
       saved.push_back({key, std::min(position.sequence, archive::sequence_max), position.identity});
     }
   }
-  if (const ScheduleTable::Queue& queue = stream.schedules().queue(); !queue.empty()) {
-    const std::string key(schedules_note);
-    saved.push_back({key,
-                     std::max(schedules_finished_before(queue.begin()->first),
-                              host.state().source_positions().find(key).sequence),
-                     {}});
+  if (stream.config().allow_schedules) {
+    saved.push_back(save_schedules(host));
   }
   return saved;
 }
 
 void restore_schedules(StreamHost& host, const std::vector<archive::SourceState>& saved,
                        WallTime wall) {
-  if (host.stream().schedules().queue().empty()) {
+  const ScheduleTable::Queue& queue = host.stream().schedules().queue();
+  if (queue.empty()) {
     return;
   }
   const auto note = std::ranges::find(saved, schedules_note, &archive::SourceState::key);
   const std::uint64_t finished =
       note != saved.end() ? note->sequence : schedules_finished_before(host.stream().last_time());
-  host.writer().submit(SourcePosition{
-      std::string(schedules_note), std::min(finished, schedules_finished_before(wall)), {}});
+  const ActiveSchedules active =
+      note != saved.end() ? ActiveSchedules::read(note->identity) : ActiveSchedules();
+  const auto is_inactive = [&active](const auto& each) { return active.excludes(each.second); };
+  // A list that extends beyond the archive would stop new schedules.
+  const bool is_needed = std::ranges::any_of(queue, is_inactive) &&
+                         active.sequences.back() <= host.state().last_sequence() + 1;
+  host.writer().submit(SourcePosition{std::string(schedules_note),
+                                      std::min(finished, schedules_finished_before(wall)),
+                                      is_needed ? active.text() : std::string()});
 }
 
 void restore_positions(StreamHost& host, const std::vector<archive::SourceState>& saved) {

@@ -200,16 +200,17 @@ bool StoredMessageJobs::postpone(std::uint64_t sequence, const MessageView& sche
   return first > wall;
 }
 
-// An archive has no due times, and may lack the messages that advanced a schedule. One of a former
-// mirror can also have schedules that were replaced.
+// An archive has no due times, and may lack the messages that advanced or stopped a schedule. One
+// of a former mirror also has schedules that never ran in it.
 bool StoredMessageJobs::skip_restored(std::uint64_t sequence, const MessageView& schedule,
                                       const TimeZone& zone) {
   const StreamSubject* const subject = stream_.messages().subjects().find(schedule.subject);
-  if (subject == nullptr || subject->last != sequence) {
+  const SourcePosition note = replica_.state().source_positions().find(std::string(schedules_note));
+  if (subject == nullptr || subject->last != sequence ||
+      ActiveSchedules::read(note.identity).excludes(sequence)) {
     stream_.schedules().erase(sequence);
     return true;
   }
-  const SourcePosition note = replica_.state().source_positions().find(std::string(schedules_note));
   const WallTime until = WallTime() + milliseconds(static_cast<std::int64_t>(note.sequence));
   const WallTime due = *stream_.schedules().due(sequence);
   const std::optional<SchedulePattern> pattern =

@@ -62,6 +62,34 @@ std::uint64_t schedules_finished_before(WallTime first_due) {
   return static_cast<std::uint64_t>((std::max(first_due.nanoseconds, unit + 1) - 1) / unit);
 }
 
+ActiveSchedules ActiveSchedules::read(std::string_view text) {
+  ActiveSchedules active;
+  for (std::uint64_t previous = 0; !text.empty();) {
+    const std::string_view word = text.substr(0, text.find(' '));
+    const std::uint64_t sequence = parse_unsigned(word).value_or(0);
+    if (sequence <= previous || active.sequences.size() == size_max) {
+      return {};
+    }
+    active.sequences.push_back(sequence);
+    previous = sequence;
+    text.remove_prefix(std::min(text.size(), word.size() + 1));
+  }
+  return active;
+}
+
+std::string ActiveSchedules::text() const {
+  std::string list;
+  for (const std::uint64_t sequence : sequences) {
+    append_number(list.append(list.empty() ? "" : " "), sequence);
+  }
+  return list;
+}
+
+bool ActiveSchedules::excludes(std::uint64_t sequence) const {
+  const auto next = std::ranges::lower_bound(sequences, sequence);
+  return next != sequences.end() && *next != sequence;
+}
+
 std::string source_key(const SourceConfig& source) {
   std::string key = source.name;
   if (source.is_external) {

@@ -2,10 +2,12 @@
 // of a stored message advances the position, so that no crash can separate the two.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/packed.h"
 #include "engine/base/sorted.h"
@@ -43,10 +45,23 @@ inline constexpr std::string_view earlier_note = "earlier.";
 inline constexpr std::string_view mirror_note = "mirror.";
 // An ExpiryLag: `sequence` is the lag in nanoseconds, and `identity` packs its two times.
 inline constexpr std::string_view expiry_note = "expiry.";
-// Before a restore, all schedules had run up to the time `sequence`, in milliseconds. See ADR 36.
+// Before a restore, all schedules had run up to the time `sequence`, in milliseconds, and
+// `identity` is the text of ActiveSchedules. See ADR 36.
 inline constexpr std::string_view schedules_note = "schedules.";
 // That `sequence`, from the earliest time at which a schedule may still have to run.
 std::uint64_t schedules_finished_before(WallTime first_due);
+
+// The messages that were active schedules at a backup. It says nothing about those from the last
+// sequence on, which is therefore only a bound.
+struct ActiveSchedules {
+  static constexpr std::size_t size_max = 1024;
+  std::vector<std::uint64_t> sequences;  // ascending
+
+  static ActiveSchedules read(std::string_view text);  // empty if it is malformed
+  std::string text() const;
+  bool excludes(std::uint64_t sequence) const;
+};
+
 // The header's value: "ORIGIN SEQUENCE FILTERS DESTINATIONS SUBJECT [IDENTITY]".
 void append_source_header(std::string& text, const SourcePosition& position,
                           std::string_view subject);
