@@ -238,7 +238,8 @@ bool ReplicaState::execute(const ConsumerDeletedEntry& entry) {
   return true;
 }
 
-// Their messages stay, so a client that creates its consumer again misses none.
+// Their messages stay for a client that creates its consumer again, but nothing protects them from
+// the next retention check that another consumer causes.
 bool ReplicaState::execute(const MemoryConsumersLostEntry& /*entry*/) {
   for (const Consumer* const consumer : consumers_.in_memory()) {
     consumers_.remove(*consumer);
