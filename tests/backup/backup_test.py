@@ -169,7 +169,10 @@ class Backups(BackupCase):
             self.assertEqual(subjects, ["S.failing"] * 3, node.name)
 
     def test_a_nak_without_a_delay_is_redelivered_at_once_after_a_restore(self):
-        own, *targets = [self.servers(binary)[0] for binary in (rubus(), rubus(), PEER)]
+        self.check_plain_nak(*self.servers(rubus()))
+        self.check_plain_nak(*self.servers(rubus(), store="backup_format: tar"))
+
+    def check_plain_nak(self, own):
         client = own.connect()
         self.add_stream(client, "S")
         self.add_consumer(client, "S", "C", ack_wait=HOUR_NS)
@@ -177,9 +180,9 @@ class Backups(BackupCase):
             self.put(client, "S.a", text)
             message = self.request(client, "$JS.API.CONSUMER.MSG.NEXT.S.C", "1", wait_s=20)
         self.request(client, message.reply, "-NAK", wait_s=20)
-        self.nats(own, "stream", "backup", "S", "saved")
-        for node in targets:
-            self.nats(node, "stream", "restore", "saved")
+        self.nats(own, "stream", "backup", "S", f"from-{own.name}")
+        for (node,) in map(self.servers, (rubus(), PEER)):
+            self.nats(node, "stream", "restore", f"from-{own.name}")
             self.assertEqual(self.fetch(node.connect(), "S", "C", ack=True), "returned")
 
     def test_a_replicated_memory_stream_is_restored(self):

@@ -16,6 +16,9 @@ namespace rubus {
 
 namespace {
 
+// The saved time of a NAK without a delay. Every reader finds it overdue, and tar keeps it exactly.
+constexpr WallTime plain_nak_time{seconds(1).nanoseconds};
+
 std::uint32_t clamped_deliveries(std::uint64_t count) {
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(count, UINT32_MAX));
 }
@@ -71,6 +74,9 @@ WallTime saved_time(const ConsumerConfig& config, const PendingMessage& message)
   if (!message.nak_delay.has_value()) {
     return message.since;
   }
+  if (*message.nak_delay <= Duration()) {
+    return plain_nak_time;
+  }
   const std::int64_t start = message.since.nanoseconds;
   const std::int64_t shift =
       message.nak_delay->nanoseconds - ack_timeout(config, message.deliveries).nanoseconds;
@@ -89,6 +95,8 @@ void resume_nak_delays(StreamHost& host, Consumer& consumer, const ConsumerPosit
                            ack_timeout(consumer.config(), message->deliveries);  // saturates
       host.writer().record_event(consumer,
                                  {ConsumerEvent::Kind::nak, saved.sequence, rest.nanoseconds});
+    } else if (saved.since == plain_nak_time && message.has_value()) {
+      host.writer().record_event(consumer, {ConsumerEvent::Kind::nak, saved.sequence});
     }
   }
 }
