@@ -263,13 +263,16 @@ bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& wa
   if (stream == nullptr || problems.size() >= problems_max) {
     return false;
   }
+  const std::string& name = stream->config.name;
+  if (!is_wanted(asked.account, stream->account) || !is_wanted(asked.stream, name)) {
+    return true;
+  }
   if (walks.checks_placement && problems.empty()) {
     if (std::string trouble = placement_trouble(facts, id, *stream); !trouble.empty()) {
       problems.push_back({503, "JETSTREAM", std::move(trouble)});
     }
   }
   const Replication& shared = *facts.jetstream.replication();
-  const std::string& name = stream->config.name;
   const RaftGroup* const group = shared.groups().find(id);
   // A rollout of a file without the account would take the stream's replicas one by one.
   const auto serves_account = [stream](const auto& peer) {
@@ -277,10 +280,8 @@ bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& wa
   };
   const bool is_misconfigured = lacks_account(facts, id, *stream) &&
                                 std::ranges::any_of(shared.reports().peers(), serves_account);
-  if (!is_wanted(asked.account, stream->account) || !is_wanted(asked.stream, name) ||
-      !is_kept_here(shared, *stream) ||
-      (walks.skips_leaderless && !is_misconfigured &&
-       (group == nullptr || group->leader().value == 0))) {
+  if (!is_kept_here(shared, *stream) || (walks.skips_leaderless && !is_misconfigured &&
+                                         (group == nullptr || group->leader().value == 0))) {
     return true;
   }
   if (const std::string trouble = replica_trouble(facts, id, *stream); !trouble.empty()) {

@@ -102,17 +102,19 @@ StreamWanted current_assignment(GroupId group, const CatalogueStream& stream) {
 
 namespace {
 
-// The tags of the present members and the cluster's name may have changed since the stream was
-// placed. They count only if `checks_members`, so that they do not prevent the repair of a replica.
 std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& wanted,
                                  MemberId excluded, std::vector<MemberId> offline,
-                                 const std::vector<std::string>& tags, bool checks_members) {
+                                 const std::vector<std::string>& tags) {
   const MetaGroup& metadata = *context.metadata;
   const Placement& placement = wanted.config.placement;
+  // The members' tags and the cluster's name may have changed since the stream was placed. That
+  // must not prevent the repair of a replica.
+  const CatalogueStream* const stream = metadata.latest().find(wanted.group);
+  const bool is_new = stream == nullptr || stream->config.placement != placement;
   PlacementRequest request;
   request.replicas = static_cast<std::size_t>(wanted.config.replicas);
   request.kept = wanted.members;
-  request.tags_of_kept = checks_members ? placement.tags : std::vector<std::string>();
+  request.tags_of_kept = is_new ? placement.tags : std::vector<std::string>();
   request.tags = placement.tags;
   request.tags.insert(request.tags.end(), tags.begin(), tags.end());
   // An offline server's capacity is unknown, and is taken to be this one's.
@@ -140,8 +142,7 @@ std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& 
   std::erase(request.kept, excluded);
   std::erase(present, excluded);
   if (!apply_max_ha_assets(context, wanted, present) ||
-      (checks_members && !placement.cluster.empty() &&
-       placement.cluster != context.step.cluster_name)) {
+      (is_new && !placement.cluster.empty() && placement.cluster != context.step.cluster_name)) {
     return placement_error(metadata.latest(), request, false);
   }
   const std::vector<MemberId> without_memory =
@@ -156,12 +157,14 @@ std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& 
                            !place(metadata.latest(), present, request).empty(),
                            !without_memory.empty());
   }
-  if (const MemberId survivor = find_pair_survivor(metadata, wanted.group);
-      survivor != MemberId() && !std::ranges::contains(members, survivor)) {
-    return api_errors::no_suitable_peers.with(
-        "server " + in_quotes(metadata.latest().find(survivor)->server_name) +
-        " has the only reachable copy; start or remove the other server, and wait for the second "
-        "replica");
+  for (const MemberId member : wanted.members) {
+    if (!std::ranges::contains(members, member) &&
+        may_be_pair_survivor(metadata, wanted.group, member)) {
+      return api_errors::no_suitable_peers.with(
+          "server " + in_quotes(metadata.latest().find(member)->server_name) +
+          " may have the only copy; start or remove the other server, and wait for the second "
+          "replica");
+    }
   }
   wanted.members = std::move(members);
   return std::nullopt;
@@ -169,31 +172,22 @@ std::optional<ApiError> place_on(const JetStreamContext& context, StreamWanted& 
 
 }  // namespace
 
-MemberId find_pair_survivor(const MetaGroup& metadata, GroupId group) {
+bool may_be_pair_survivor(const MetaGroup& metadata, GroupId group, MemberId member) {
   const CatalogueStream* const stream = metadata.latest().find(group);
-  if (stream == nullptr || stream->config.storage != StorageKind::file) {
-    return {};
+  if (stream == nullptr || stream->config.storage != StorageKind::file ||
+      metadata.latest().find(member) == nullptr) {
+    return false;
   }
   const StreamMove* const move = metadata.latest().find_move(group);
-  std::vector<MemberId> holders = move == nullptr ? stream->members : move->members;
-  const std::vector<MemberId> present = metadata.present();
-  const auto is_absent = [&present](MemberId each) {
-    return !std::ranges::contains(present, each);
-  };
-  return holders.size() == 2 && std::erase_if(holders, is_absent) == 1 &&
-                 std::ranges::contains(stream->members, holders.front()) &&
-                 metadata.latest().find(holders.front()) != nullptr
-             ? holders.front()
-             : MemberId();
+  std::vector<MemberId> others = move == nullptr ? stream->members : move->members;
+  return std::erase(others, member) == 1 && others.size() == 1 &&
+         !std::ranges::contains(metadata.present(), others.front());
 }
 
 std::optional<ApiError> place_replicas(const JetStreamContext& context, StreamWanted& wanted,
                                        MemberId excluded,
                                        const std::vector<std::string>& tags_of_added) {
-  const CatalogueStream* const stream = context.metadata->latest().find(wanted.group);
-  const bool has_new_placement =
-      stream == nullptr || stream->config.placement != wanted.config.placement;
-  return place_on(context, wanted, excluded, {}, tags_of_added, has_new_placement);
+  return place_on(context, wanted, excluded, {}, tags_of_added);
 }
 
 std::optional<ApiError> place_requested_replicas(const JetStreamContext& context,
@@ -205,7 +199,7 @@ std::optional<ApiError> place_requested_replicas(const JetStreamContext& context
       offline.push_back(member);
     }
   }
-  return place_on(context, wanted, {}, std::move(offline), {}, true);
+  return place_on(context, wanted, {}, std::move(offline), {});
 }
 
 std::optional<ApiError> check_subject_overlap(JetStreamContext& context, const Catalogue& catalogue,

@@ -89,9 +89,9 @@ class MetaGroup {
 // The command that assigns the stream as it is, for the caller to change.
 StreamWanted current_assignment(GroupId group, const CatalogueStream& stream);
 
-// The assigned server that has the only reachable one of a stream's two copies; 0 if there is none.
-// No placement leaves it out, because it could then not continue alone (ADR 163).
-MemberId find_pair_survivor(const MetaGroup& metadata, GroupId group);
+// True if the server has one of a stream's two copies, and the other one is absent. No placement
+// leaves it out, because it could then not continue alone (ADR 163).
+bool may_be_pair_survivor(const MetaGroup& metadata, GroupId group, MemberId member);
 
 // Changes `wanted.members` as little as possible to meet its configuration, within the servers'
 // capacities and without `excluded`. On an error the members stay as they are.

@@ -4,6 +4,7 @@
 
 #include "engine/jetstream/catalogue/feature_gate.h"
 #include "engine/jetstream/catalogue/meta_group.h"
+#include "engine/meta/placement.h"
 #include "engine/mqtt_state/protocol.h"
 #include "engine/stream/stream_config_rules.h"
 
@@ -15,8 +16,13 @@ namespace {
 // for. 0 if there is no such tier.
 std::int32_t possible_replicas(const JetStreamContext& context, const AccountStreams& account) {
   const std::int64_t configured = context.step.options->mqtt.stream_replicas;
-  std::int64_t replicas = std::min<std::int64_t>(
-      {configured > 0 ? configured : 3, 5, std::ssize(context.metadata->present())});
+  const auto takes_replicas = [&context](MemberId member) {
+    const CatalogueNode* const node = context.metadata->latest().find(member);
+    return node == nullptr || !refuses_replicas(*node);
+  };
+  const std::int64_t servers = std::ranges::count_if(context.metadata->present(), takes_replicas);
+  std::int64_t replicas =
+      std::clamp<std::int64_t>(std::min(configured > 0 ? configured : 3, servers), 1, 5);
   while (replicas > 0 && (account.lacks_tier(replicas) ||
                           (!account.tiers.empty() && account.limits_for(replicas).max_file == 0))) {
     --replicas;

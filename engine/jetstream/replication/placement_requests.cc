@@ -306,7 +306,7 @@ class Evacuation {
     error->description = "stream " + in_quotes(wanted.account + " > " + wanted.config.name) +
                          " cannot leave this server: " + error->description;
     if (!keeps_majority(*context.metadata, wanted.members, member_) ||
-        find_pair_survivor(*context.metadata, wanted.group) == member_) {
+        may_be_pair_survivor(*context.metadata, wanted.group, member_)) {
       left_.needed = error;
     }
     left_.any = left_.needed.has_value() ? left_.needed : error;

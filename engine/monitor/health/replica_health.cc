@@ -1,6 +1,8 @@
 #include "engine/monitor/health/replica_health.h"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "engine/base/text_number.h"
 #include "engine/meta/lost_quorum.h"
@@ -145,11 +147,13 @@ std::string placement_trouble(const MonitorFacts& facts, GroupId id,
   if (!error.has_value()) {
     return std::string(health_reasons::membership_change);
   }
-  // An operator who removes a server has chosen to have fewer replicas.
+  // An operator who removes a server has chosen to have fewer replicas. With more servers than
+  // replicas, this one cannot tell whether the former disk was its own.
   const auto is_replaced = [&](MemberId member) {
     return !is_known(member) && !catalogue.is_dismissed(member, {});
   };
-  return std::ranges::any_of(stream.members, is_replaced)
+  return std::cmp_less_equal(catalogue.nodes().size(), stream.config.replicas) &&
+                 std::ranges::any_of(stream.members, is_replaced)
              ? "JetStream stream '" + stream.account + " > " + stream.config.name + "' " +
                    with_details(health_reasons::replica_unplaced, ": ") + error->description
              : std::string();

@@ -14,7 +14,7 @@ bool lacks_account(const MonitorFacts& facts, GroupId id, const CatalogueStream&
 // What this server lacks of a stream that it is to keep; empty: nothing.
 std::string replica_trouble(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream);
 // Not empty if the stream lacks a replica that the meta leader may still assign to this server, or
-// if no server qualifies for the replica of a replaced disk.
+// if every server needs one and this one, on a new disk, does not qualify.
 std::string placement_trouble(const MonitorFacts& facts, GroupId id, const CatalogueStream& stream);
 // True while this server joins, or replaces its former self.
 bool is_joining(const CatalogueKeeper& keeper);

@@ -66,9 +66,14 @@ void try_to_move_a_survivor(TaskWorld& world) {
     return &node != &survivor && mentions(info, "\"" + server_name(node) + "\"");
   });
   lost.end(false);
+  const bool are_both_down = world.nodes().size() == 5;
+  if (are_both_down) {
+    survivor.end(false);
+  }
   world.wait(seconds(6));
   world.api("STREAM.NAMES");  // until the clients have a server
-  const bool removes = world.nodes().size() > 3 && one_in(world, 2);  // three would lose the quorum
+  // Three servers would lose their quorum, and the removal of an offline server gives it up.
+  const bool removes = world.nodes().size() == 4 && one_in(world, 2);
   const std::string answer =
       one_in(world, 3) ? std::string(world
                                          .request("$JS.API.ACCOUNT.STREAM.MOVE.$G.A",
@@ -77,9 +82,12 @@ void try_to_move_a_survivor(TaskWorld& world) {
                                          .payload())
                        : ask_about(world, removes ? "SERVER.REMOVE" : "SERVER.EVACUATE", survivor);
   replace_disk(lost);
+  if (are_both_down) {
+    survivor.start_later(1000 + draw(world, 3'000'000));
+  }
   store_messages(world, "A.x", 5);
   world.verify("A");
-  require(mentions(answer, "has the only reachable copy"), "the request was answered: " + answer);
+  require(mentions(answer, "may have the only copy"), "the request was answered: " + answer);
 }
 
 // The stream wants the tag "ssd". From its second start on, a server has `later_tags`.
@@ -133,7 +141,7 @@ void replace_a_server_by_an_unfit_one(TaskWorld& world) {
 std::vector<Task> placement_tasks() {
   std::vector<Task> tasks = {
       {.name = "operations/two_removals", .play = remove_two_servers_at_once, .nodes = {3}},
-      {.name = "operations/needed_survivor", .play = try_to_move_a_survivor, .nodes = {3, 4}},
+      {.name = "operations/needed_survivor", .play = try_to_move_a_survivor, .nodes = {3, 4, 5}},
       {.name = "operations/retagged_server",
        .play = refill_beside_a_retagged_server,
        .nodes = {3},

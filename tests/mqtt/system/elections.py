@@ -69,3 +69,23 @@ def server_that_joins_later_gets_a_replica(t):
     late.wait_healthy()
     first.kill()
     t.resume(node=late).receives("kept")
+
+
+@case5()
+def server_that_takes_no_replicas_serves_sessions(t):
+    first, _, tagged = t.start(3)
+    tagged.kill()
+    tagged.config.write_text(f'{tagged.config.read_text()}server_tags: ["!jetstream"]\n')
+    t.broker.start()
+
+    def is_tag_known():
+        try:
+            t.broker.api("STREAM.CREATE.R", {"name": "R", "placement": {"tags": ["absent"]}})
+        except AssertionError as refusal:
+            return "exclude tag set" in str(refusal)
+        return False
+    sp.wait_until(is_tag_known, "the tag in the metadata")
+    t.persistent(node=tagged).subscribe(t / "a").disconnect()
+    t.connect(node=first).publish(t / "a", "kept")
+    t.resume(node=tagged).receives("kept")
+    equal(t.broker.api("STREAM.INFO.$MQTT_state")["config"]["num_replicas"], 2)
