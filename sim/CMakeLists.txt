@@ -146,6 +146,7 @@ add_library(rubus_sim_tasks STATIC
   tasks/memory_tasks.cc
   tasks/mqtt/mqtt_listing_tasks.cc
   tasks/mqtt/mqtt_sleeper_tasks.cc
+  tasks/mqtt/mqtt_status_tasks.cc
   tasks/mqtt/mqtt_stream_tasks.cc
   tasks/mqtt/mqtt_tasks.cc
   tasks/networks/address_tasks.cc

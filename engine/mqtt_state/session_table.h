@@ -11,6 +11,7 @@
 #include "engine/base/slim_deque.h"
 #include "engine/base/sorted.h"
 #include "engine/mqtt_state/filter_table.h"
+#include "engine/mqtt_state/publish_time.h"
 #include "engine/mqtt_state/session_changes.h"
 
 namespace rubus::mqtt_state {
@@ -28,6 +29,7 @@ struct Session {
   std::string will;
   std::uint32_t will_delay = 0;
   std::uint64_t will_sequence = 0;  // see WillDated; 0: the will has no date
+  PublishTime will_time;            // not replicated: the last date that this server gave a will
 
   // By filter. Of a session that is not persistent, only the shared ones.
   SortedMap<std::string_view, std::unique_ptr<FilterTable::Entry>> subscriptions;

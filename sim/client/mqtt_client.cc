@@ -85,7 +85,8 @@ void MqttClient::connect() {
   std::string payload = with_length(settings_.id);
   if (const MqttMessage& will = settings_.will; !will.topic.empty()) {
     flags |= 4U | will.qos << 3U | (will.retain ? 0x20U : 0U);
-    payload += properties() + with_length(will.topic) +
+    const std::string delay = one_byte(0x18) + two_bytes(0) + two_bytes(settings_.will_delay);
+    payload += properties(settings_.will_delay == 0 ? "" : delay) + with_length(will.topic) +
                with_length(std::string(settings_.will_padding, '0') + number_text(will.number));
   }
   const std::string session_expiry =

@@ -34,6 +34,7 @@ struct MqttSettings {
   std::size_t will_padding = 0;          // zeros before the will's number
   bool is_no_local = false;              // in version 5
   std::uint32_t session_seconds = 3600;  // likewise, if it is persistent
+  std::uint32_t will_delay = 0;          // likewise, in seconds
 };
 
 struct MqttEvents {

@@ -51,6 +51,7 @@ std::vector<Task> leader_tasks();
 std::vector<Task> memory_tasks();
 std::vector<Task> mqtt_listing_tasks();
 std::vector<Task> mqtt_sleeper_tasks();
+std::vector<Task> mqtt_status_tasks();
 std::vector<Task> mqtt_stream_tasks();
 std::vector<Task> mqtt_tasks();
 std::vector<Task> network_tasks();

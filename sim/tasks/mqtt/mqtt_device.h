@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/text_number.h"
 #include "sim/client/mqtt_client.h"
 #include "sim/world/load_connection.h"
 #include "sim/world/task/task_world.h"
@@ -166,6 +167,30 @@ inline std::map<std::string, std::uint64_t> read_retained(TaskWorld& world) {
   reader.listen_until_silence();
   reader.disconnect();
   return reader.values;
+}
+
+inline constexpr std::uint64_t offline = 1;
+inline constexpr std::uint64_t online = 2;
+
+inline MqttSettings with_status(std::string id, const std::string& topic) {
+  return {.id = std::move(id), .is_persistent = false, .will = {topic, offline, 1, true}};
+}
+
+inline void keep_connected(TaskWorld& world, const std::vector<MqttDevice*>& devices,
+                           Duration length) {
+  for (const Instant end = world.now() + length; world.now() < end; world.wait(milliseconds(100))) {
+    for (MqttDevice* const device : devices) {
+      device->stay_connected();
+    }
+  }
+}
+
+inline void require_values(TaskWorld& world, const std::map<std::string, std::uint64_t>& expected) {
+  std::map<std::string, std::uint64_t> stored = read_retained(world);
+  for (const auto& [topic, value] : expected) {
+    require(stored[topic] == value,
+            topic + " ends as " + number_text(stored[topic]) + ", not " + number_text(value));
+  }
 }
 
 }  // namespace rubus::sim

@@ -132,29 +132,6 @@ void interrupt_retained_messages(TaskWorld& world) {
           "a retained message arrives twice");
 }
 
-constexpr std::uint64_t offline = 1;
-constexpr std::uint64_t online = 2;
-
-MqttSettings with_status(std::string id, const std::string& topic) {
-  return {.id = std::move(id), .is_persistent = false, .will = {topic, offline, 1, true}};
-}
-
-void keep_connected(TaskWorld& world, const std::vector<MqttDevice*>& devices, Duration length) {
-  for (const Instant end = world.now() + length; world.now() < end; world.wait(milliseconds(100))) {
-    for (MqttDevice* const device : devices) {
-      device->stay_connected();
-    }
-  }
-}
-
-void require_values(TaskWorld& world, const std::map<std::string, std::uint64_t>& expected) {
-  std::map<std::string, std::uint64_t> stored = read_retained(world);
-  for (const auto& [topic, value] : expected) {
-    require(stored[topic] == value,
-            topic + " ends as " + number_text(stored[topic]) + ", not " + number_text(value));
-  }
-}
-
 // The servers return one by one with stale clocks. A bridge returns with a new client id, a plug
 // stays dead, and a door and a lamp with a persistent session use the first server.
 void cut_the_power(TaskWorld& world) {

@@ -150,9 +150,7 @@ bool Coordinator::remove_gateway(GatewayId gateway, const Contact& contact) {
     }
     // The wills lose against what the clients have published since they were last heard of.
     Session& session = *connections.begin()->second;
-    if (session.will_sequence == 0) {
-      lifecycle_.date_will(session, std::nullopt, contact.sequence);
-    }
+    lifecycle_.date_lost_will(session, contact.at, contact.sequence);
     session.lost_gateway = gateway;
     lifecycle_.disconnect(session, {true, std::nullopt}, PublishTime{contact.at, 0, 0});
   }

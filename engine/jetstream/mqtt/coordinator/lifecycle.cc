@@ -1,6 +1,7 @@
 #include "engine/jetstream/mqtt/coordinator/lifecycle.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "engine/jetstream/catalogue/meta_group.h"
 #include "engine/jetstream/mqtt/state_memory.h"
@@ -241,27 +242,43 @@ void Lifecycle::disconnect(Session& session, const Disconnect& request,
 }
 
 // Clients that share a will topic do not suppress one another's wills.
-bool Lifecycle::is_overtaken(const StateMessage& will, const std::optional<PublishTime>& time,
-                             std::uint64_t sequence) const {
-  const RetainedTimes& times = router_.times();
-  return will.retain && !times.ends_with_will(will.subject) &&
-         (time.has_value() ? times.is_outdated(will.subject, *time, sequence)
-                           : times.is_stored_from(will.subject, sequence));
+bool Lifecycle::may_yield(const StateMessage& will) const {
+  return will.retain && !router_.times().ends_with_will(will.subject);
 }
 
-void Lifecycle::date_will(Session& session, const std::optional<PublishTime>& time,
-                          std::uint64_t sequence) {
-  StateMessage will;
-  if (!decode(session.will, will) || !will.retain) {
-    return;
-  }
-  // A successor has a will too. A heartbeat from a second connection of the dead client has none.
+// A successor has a will too. A heartbeat from a second connection of the dead client has none.
+bool Lifecycle::is_overtaken(const Session& session, const StateMessage& will) const {
+  const RetainedTimes& times = router_.times();
   const bool may_have_successor =
-      !time.has_value() || router_.times().may_have_status_after(will.subject, *time);
-  if (may_have_successor && is_overtaken(will, time, sequence)) {
+      session.lost_gateway != 0 || times.may_have_status_after(will.subject, session.will_time);
+  return session.will_sequence != 0 && may_have_successor && may_yield(will) &&
+         times.has_changed(will.subject, session.will_sequence, session.will_time);
+}
+
+void Lifecycle::date_will(Session& session, const PublishTime& time, std::uint64_t sequence) {
+  const RetainedTimes& times = router_.times();
+  if (StateMessage will; decode(session.will, will) && will.retain) {
+    log_will_date(session, time,
+                  may_yield(will) && times.may_have_status_after(will.subject, time) &&
+                      times.is_outdated(will.subject, time, sequence));
+  }
+}
+
+void Lifecycle::date_lost_will(Session& session, Instant heard_at, std::uint64_t sequence) {
+  // Every message of that gateway is earlier, however late it was executed.
+  const PublishTime time{heard_at, session.gateway, std::numeric_limits<GatewayTime>::max()};
+  if (StateMessage will; session.will_sequence == 0 && decode(session.will, will) && will.retain) {
+    log_will_date(session, time,
+                  may_yield(will) && router_.times().has_changed(will.subject, sequence, time));
+  }
+}
+
+void Lifecycle::log_will_date(Session& session, const PublishTime& time, bool is_cancelled) {
+  if (is_cancelled) {
     log_.change(session, WillCleared());
   } else if (log_.is_dated()) {
     log_.change(session, WillDated{log_.host.stream().messages().end()});
+    session.will_time = time;
   }
 }
 
@@ -312,8 +329,7 @@ void Lifecycle::fire_will(Session& session, const std::optional<PublishTime>& wi
   // Or one entry could hold the wills of a whole server.
   log_.context.step.work.charge(session.will.size() / 4);
   StateMessage will;
-  if (decode(session.will, will) && is_well_formed(will) &&
-      (session.will_sequence == 0 || !is_overtaken(will, std::nullopt, session.will_sequence)) &&
+  if (decode(session.will, will) && is_well_formed(will) && !is_overtaken(session, will) &&
       log_.admits_publisher(will)) {
     const PublishTime time = will_time.value_or(PublishTime{log_.context.step.now, 0, 0});
     const Verdict verdict = router_.route(will, {Router::Kind::will, &session, time});

@@ -28,9 +28,12 @@ class Lifecycle {
   // May remove the session. The will counts as published at `will_time`, by default now.
   void disconnect(Session& session, const Disconnect& request,
                   const std::optional<PublishTime>& will_time = std::nullopt);
-  // The client was last alive at `time`, or when the stream ended at `sequence`. A retained will
-  // is dropped if its topic has a later message, or gets one before the will fires (ADR 111).
-  void date_will(Session& session, const std::optional<PublishTime>& time, std::uint64_t sequence);
+  // The client was last alive at `time`, and its own messages lie below `sequence`. A retained will
+  // is dropped if its topic has a later status, or gets one before the will fires (ADR 111).
+  void date_will(Session& session, const PublishTime& time, std::uint64_t sequence);
+  // The session's gateway was last heard when the stream ended at `sequence`. Any later retained
+  // message on its topic cancels the will.
+  void date_lost_will(Session& session, Instant heard_at, std::uint64_t sequence);
   // Lets a later leader date the wills of this gateway's clients. Call with a logged batch.
   void log_contact(GatewayId gateway);
   // Call before deciding that an offline session is due: the wall clock may have jumped forward.
@@ -57,8 +60,10 @@ class Lifecycle {
   void settle(Session& session, std::uint64_t until,
               const std::optional<PublishTime>& will_time = std::nullopt);
   void fire_will(Session& session, const std::optional<PublishTime>& will_time = std::nullopt);
-  bool is_overtaken(const StateMessage& will, const std::optional<PublishTime>& time,
-                    std::uint64_t sequence) const;
+  bool may_yield(const StateMessage& will) const;
+  // Since the will got its date.
+  bool is_overtaken(const Session& session, const StateMessage& will) const;
+  void log_will_date(Session& session, const PublishTime& time, bool is_cancelled);
 
   StateLog& log_;
   Feeds& feeds_;

@@ -64,9 +64,13 @@ bool RetainedTimes::may_have_status_after(std::string_view subject, const Publis
   return time.at <= statuses_.complete_since() || (status != nullptr && time.is_before(*status));
 }
 
-bool RetainedTimes::is_stored_from(std::string_view subject, std::uint64_t sequence) const {
-  const StreamSubject* const stored = find_stored(subject);
-  return stored != nullptr && stored->last >= sequence;
+bool RetainedTimes::has_changed(std::string_view subject, std::uint64_t sequence,
+                                const PublishTime& time) const {
+  if (const StreamSubject* const stored = find_stored(subject)) {
+    return stored->last >= sequence;
+  }
+  const Note* const deletion = notes_.find(subject);
+  return deletion != nullptr && time.is_before(deletion->time);
 }
 
 bool RetainedTimes::ends_with_will(std::string_view subject) const {

@@ -7,19 +7,9 @@
 
 #include "engine/jetstream/mqtt/coordinator/recent_notes.h"
 #include "engine/jetstream/mqtt/coordinator/state_log.h"
+#include "engine/mqtt_state/publish_time.h"
 
 namespace rubus::mqtt_state {
-
-struct PublishTime {
-  Instant at;  // estimated, on this server's monotonic clock
-  // The gateway's own reading, which orders its messages exactly.
-  GatewayId gateway = 0;
-  GatewayTime clock = 0;
-
-  bool is_before(const PublishTime& other) const {
-    return gateway != 0 && gateway == other.gateway ? clock < other.clock : at < other.at;
-  }
-};
 
 class RetainedTimes {
  public:
@@ -41,8 +31,9 @@ class RetainedTimes {
                    std::uint64_t seen_sequence) const;
   // Whether a message has waited through an outage, and its topic has certainly had a later one.
   bool is_overtaken(std::string_view subject, const PublishTime& time) const;
-  // Whether the topic's retained message has this sequence or a later one.
-  bool is_stored_from(std::string_view subject, std::uint64_t sequence) const;
+  // Whether the topic's retained message has this sequence or a later one, or is known to have been
+  // deleted after `time`. A deletion has no sequence.
+  bool has_changed(std::string_view subject, std::uint64_t sequence, const PublishTime& time) const;
   // Whether the topic's last message is known to be a will.
   bool ends_with_will(std::string_view subject) const;
   // Whether that will was stored after `at`.
