@@ -44,6 +44,8 @@ struct Disconnect {
   std::optional<std::uint32_t> expiry;
   static auto fields(auto& v) { return std::tie(v.keeps_will, v.expiry); }
 };
+// The token of a retained QoS 0 message that its client left in a paused server (ADR 111).
+inline constexpr std::uint64_t abandoned_token = 1;
 struct Publish {
   StateMessage message;
   std::uint16_t packet_id = 0;
@@ -166,7 +168,7 @@ enum class Verdict : std::uint8_t {
   too_many_retained,
   too_many_fetches,
   queue_full,
-  outdated,  // of a Backfill, or an Adopt
+  outdated,  // of a Backfill, an Adopt, or a retained QoS 0 message that was skipped
   unheard,   // done, and no gateway has subscribers for a Live event
 };
 

@@ -99,6 +99,50 @@ void reconnect_in_an_outage(TaskWorld& world) {
   }
 }
 
+// A door reports into a paused server, moves to another one and reports again. A lamp stays, and a
+// meter leaves in good order: their values are later than the hub's.
+void report_into_a_pause(TaskWorld& world) {
+  Node& paused = world.nodes()[world.random().below(3)];
+  const bool has_outage = one_in(world, 2);
+  MqttDevice old_door(world, with_status("door", "home/door"));
+  MqttDevice door(world, with_status(one_in(world, 2) ? "door" : "door-2", "home/door"));
+  MqttDevice lamp(world, {.id = "lamp", .is_persistent = false});
+  MqttDevice meter(world, {.id = "meter", .is_persistent = false});
+  MqttDevice hub(world, {.id = "hub", .filter = "home/#", .filter_qos = 0});
+  old_door.server = lamp.server = meter.server = &paused;
+  door.server = hub.server = &world.nodes()[(paused.number() + 1) % 3];
+  hub.subscribe();
+  lamp.connect();
+  meter.connect();
+  old_door.report("home/door", online, 1);
+  const std::int64_t pause_us = has_outage ? 7'000'000 : 2'000'000 + draw(world, 5'000'000);
+  world.inject({FaultKind::freeze, {paused.number()}, {}, pause_us, 0});
+  if (has_outage) {
+    world.inject({FaultKind::freeze, {(paused.number() + 2) % 3}, {}, pause_us, 0});
+  }
+  world.wait(milliseconds(100));
+  old_door.report("home/state", 1, 0);
+  old_door.report("home/door", online, 0);
+  keep_connected(world, {&hub}, milliseconds(400));
+  old_door.disconnect();
+  hub.report("home/lamp", 1, 0);
+  hub.report("home/meter", 1, 0);
+  keep_connected(world, {&hub}, milliseconds(500));
+  lamp.report("home/lamp", 2, 0);
+  meter.report("home/meter", 2, 0);
+  meter.leave();
+  door.report("home/door", online, 0);
+  door.report("home/state", 2, 0);
+  keep_connected(world, {&door, &hub}, seconds(25));
+  require(hub.values["home/state"] == 2 && hub.values["home/door"] == online,
+          "a subscriber ends with a message of an abandoned connection");
+  require_values(world,
+                 {{"home/state", 2}, {"home/door", online}, {"home/lamp", 2}, {"home/meter", 2}});
+  for (MqttDevice* const each : {&door, &lamp, &hub}) {
+    each->disconnect();
+  }
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_status_tasks() {
@@ -106,6 +150,7 @@ std::vector<Task> mqtt_status_tasks() {
       {.name = "features/mqtt_status_delayed", .play = report_during_a_will_delay},
       {.name = "features/mqtt_status_cleared", .play = clear_a_status},
       {.name = "features/mqtt_status_unretained", .play = reconnect_in_an_outage, .nodes = {3}},
+      {.name = "features/mqtt_status_paused", .play = report_into_a_pause, .nodes = {3}},
   };
   for (Task& task : tasks) {
     task.has_random_faults = false;

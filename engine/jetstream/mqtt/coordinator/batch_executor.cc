@@ -89,7 +89,8 @@ void BatchExecutor::report(const Command& command, Verdict verdict) {
     }
   } else if (const auto* const ordered = std::get_if<OrderedPublish>(&command.action)) {
     const StateMessage& message = ordered->publish.message;
-    if (message.retain && verdict != Verdict::done && !is_routed(verdict) &&
+    if (message.retain && verdict != Verdict::done && verdict != Verdict::outdated &&
+        !is_routed(verdict) &&
         !router_.times().is_outdated(message.subject, channel_.translate(ordered->time), 0)) {
       outcome.token = log_.host.stream().messages().end();
     }
@@ -185,8 +186,9 @@ Verdict BatchExecutor::on(Session& session, const OrderedPublish& request) {
   const StateMessage& message = aged.message;
   // Its gateway could not recall the batch, and would otherwise have sent this as a backfill.
   if (message.retain && message.qos == 0 && log_.is_dated() &&
-      router_.times().is_overtaken(message.subject, channel_.translate(request.time))) {
-    return Verdict::done;
+      router_.times().is_overtaken(message.subject, channel_.translate(request.time),
+                                   request.publish.token == abandoned_token)) {
+    return Verdict::outdated;
   }
   std::string headers;
   if (!subtract_age(aged.message, channel_.age_of(request.time), headers)) {

@@ -47,8 +47,9 @@ bool RetainedTimes::is_outdated(std::string_view subject, const PublishTime& tim
   return stored_at.has_value() && time.at < *stored_at;
 }
 
-bool RetainedTimes::is_overtaken(std::string_view subject, const PublishTime& time) const {
-  if (time.at + outage_min >= log_.context.step.now || ends_with_will(subject)) {
+bool RetainedTimes::is_overtaken(std::string_view subject, const PublishTime& time,
+                                 bool is_abandoned) const {
+  if ((!is_abandoned && time.at + outage_min >= log_.context.step.now) || ends_with_will(subject)) {
     return false;
   }
   PublishTime latest{time.at + prompt_within, time.gateway, time.clock};

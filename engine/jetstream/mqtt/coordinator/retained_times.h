@@ -29,8 +29,9 @@ class RetainedTimes {
   // `seen_sequence` are earlier, and so are those whose age this server does not know.
   bool is_outdated(std::string_view subject, const PublishTime& time,
                    std::uint64_t seen_sequence) const;
-  // Whether a message has waited through an outage, and its topic has certainly had a later one.
-  bool is_overtaken(std::string_view subject, const PublishTime& time) const;
+  // Whether a message has waited through an outage or was abandoned in a pause, and its topic has
+  // had a later one.
+  bool is_overtaken(std::string_view subject, const PublishTime& time, bool is_abandoned) const;
   // Whether the topic's retained message has this sequence or a later one, or is known to have been
   // deleted after `time`. A deletion has no sequence.
   bool has_changed(std::string_view subject, std::uint64_t sequence, const PublishTime& time) const;

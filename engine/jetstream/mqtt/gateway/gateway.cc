@@ -366,8 +366,9 @@ Instant Gateway::batch_at() const {
       !context_.route_sync.has_passed(context_.commands.front().sync_round)) {
     return Instant::never();
   }
-  const Instant now = context_.step.now;
-  return context_.commands.size() == context_.lazy_commands ? std::max(now, lazy_batch_at_) : now;
+  const Instant first = std::max(context_.step.now, context_.batches_begin_at);
+  return context_.commands.size() == context_.lazy_commands ? std::max(first, lazy_batch_at_)
+                                                            : first;
 }
 
 // Keeps the order of one publisher's messages, which reach subscribers by two paths (ADR 86).
@@ -377,6 +378,7 @@ bool Gateway::is_ready(PendingCommand& command) {
     link->commands().make_unordered(command);
   } else if (link != nullptr) {
     link->commands().refuse_if_later(command);
+    link->commands().backdate(command);
     if (command.verdict == Verdict::done && !command.is_answered &&
         command.serial < link->last_ordered_serial()) {
       command.verdict.reset();  // plain QoS 0, which a later message would overtake

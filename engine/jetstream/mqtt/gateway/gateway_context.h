@@ -63,6 +63,11 @@ struct GatewayContext {
   std::size_t listeners = 0;                                // links that need every Live event
   bool may_miss_next_live = false;  // the coordinator has not agreed to send all of them
 
+  // The start of the last pause after which a retained message was read. No batch begins until the
+  // sessions have had time to find the connections that ended during it.
+  Instant paused_at = {};
+  Instant batches_begin_at = {};
+
   // See ADR 87.
   bool is_degraded = false;
   std::deque<PendingCommand> local_commands = {};  // answered here, whatever `commands` waits for
@@ -92,6 +97,11 @@ struct GatewayContext {
   Duration longest_connect_wait() const {
     const Instant first = pending_connects.empty() ? step.now : pending_connects.begin()->first;
     return step.now - std::min({first, visits.since(), jetstream.unread_since()});
+  }
+  // The connections of one client id open in their order. Null if none waits.
+  Link* first_unopened(std::string_view client_id) const {
+    const auto first = unopened.lower_bound(std::pair(client_id, ConnectionNumber{0}));
+    return first != unopened.end() && first->first.first == client_id ? first->second : nullptr;
   }
   bool may_acknowledge_from_memory() const { return step.options->mqtt.acknowledge_from_memory; }
 

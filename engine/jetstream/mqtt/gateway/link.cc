@@ -144,7 +144,7 @@ void Link::try_connect() {
     return;
   }
   // A device that waits for no CONNACK may have sent a message on each of its connections.
-  const bool has_predecessor = !is_opened_ && first_unopened() != this;
+  const bool has_predecessor = !is_opened_ && context_.first_unopened(client_id_) != this;
   if (client_ != nullptr && !is_opened_ && !has_predecessor && context_.is_degraded) {
     open_locally();
   }
@@ -169,17 +169,10 @@ void Link::try_connect() {
   commands_.push(context_.commands, connecting_->submit(is_opened_ && context_.is_ordered));
 }
 
-Link* Link::first_unopened() const {
-  const auto first =
-      context_.unopened.lower_bound(std::pair(std::string_view(client_id_), ConnectionNumber{0}));
-  return first != context_.unopened.end() && first->first.first == client_id_ ? first->second
-                                                                              : nullptr;
-}
-
 void Link::admit_successor() {
-  const bool was_first = first_unopened() == this;
+  const bool was_first = context_.first_unopened(client_id_) == this;
   context_.unopened.erase(std::pair(std::string_view(client_id_), number_));
-  if (Link* const next = was_first ? first_unopened() : nullptr) {
+  if (Link* const next = was_first ? context_.first_unopened(client_id_) : nullptr) {
     next->wake_at(next->connecting_->follow_predecessor());
   }
 }
@@ -304,6 +297,7 @@ void Link::lose(StateResult result, std::string_view reason, bool has_ended) {
 
 void Link::replace(mqtt::SessionEnd end) {
   if (mqtt::SessionClient* const client = client_) {
+    commands_.on_abandoned();
     close(end, std::nullopt, {});
     client->on_session_lost(StateResult::taken_over, replaced_reason);
   } else {
@@ -325,6 +319,9 @@ void Link::close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Dura
   if (is_opened_ && is_connecting()) {
     drop_held();
     connecting_->is_to_stand() ? confirm_connack() : connecting_->note_visit(will_.is_owed(end));
+  }
+  if (end == mqtt::SessionEnd::publish_will) {
+    commands_.on_abandoned();
   }
   will_.close({end, expiry, silence, is_opened_, !is_connecting() || connecting_->is_submitted(),
                !is_connecting()});
@@ -489,7 +486,8 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
   if (!may_be_stored(message.origin.kind)) {
     outcome.stream = {};
   }
-  const auto [result, reason] = describe(outcome.verdict);
+  const bool is_skipped = outcome.verdict == Verdict::outdated;  // streams still take it
+  const auto [result, reason] = describe(is_skipped ? Verdict::done : outcome.verdict);
   const bool is_accepted = result == StateResult::success;
   const bool is_slow = outcome.verdict == Verdict::routed_slowly;
   const bool is_queued = is_slow || outcome.verdict == Verdict::routed;
@@ -502,7 +500,7 @@ void Link::on_routed(const PendingCommand& pending, const Action& action, Outcom
     settle_retained(context_, message, ordered, outcome, outlasts_link);
     message = without_publisher_mark(message, headers);
   }
-  if (message.retain && will_.is_for(message.subject)) {
+  if (message.retain && !is_skipped && will_.is_for(message.subject)) {
     will_.on_status_stored();
     wake_at(context_.step.now);
   }

@@ -107,8 +107,6 @@ class Link final : public mqtt::SessionLink {
   void submit_release(std::uint16_t packet_id, bool is_silent);
   void wake_at(Instant at);
   void try_connect();
-  // The connections of one client id open in their order. Null if none waits.
-  Link* first_unopened() const;
   void admit_successor();
   void on_connected(Outcome& outcome);
   void on_routed(const PendingCommand& pending, const Action& action, Outcome& outcome);

@@ -5,10 +5,20 @@
 
 namespace rubus::mqtt_state {
 
+namespace {
+
+// Lets a session read the end of its connection, which lies behind the messages.
+constexpr Duration batch_delay_after_pause = milliseconds(100);
+
+}  // namespace
+
 PendingCommand& LinkCommands::push(std::deque<PendingCommand>& queue, Action action) {
   PendingCommand pending;
   if (const Publish* const request = publish_of(action)) {
     const StateMessage& message = request->message;
+    if (message.retain) {
+      note_retained(message.qos == 0 && &queue == &context_.commands);
+    }
     pending.origin = message.origin;
     pending.bytes.reserve(message.subject.size() + message.reply.size() + message.headers.size() +
                           message.payload.size() + 64);
@@ -52,10 +62,47 @@ void LinkCommands::make_unordered(PendingCommand& unsent) {
   Command command;
   ensure(decode(unsent.bytes, command), "a gateway can read its own commands");
   if (const auto* const ordered = std::get_if<OrderedPublish>(&command.action)) {
-    const std::uint64_t before = unsent.memory_bytes();
-    unsent.bytes = encode(Command{number_, ordered->publish});
+    rewrite(unsent, ordered->publish);
     unsent.publisher = 0;
-    discharge(before - unsent.memory_bytes());
+  }
+}
+
+// `action` may point into the command, and must not be longer.
+void LinkCommands::rewrite(PendingCommand& unsent, Action action) {
+  const std::uint64_t before = unsent.memory_bytes();
+  unsent.bytes = encode(Command{number_, std::move(action)});
+  discharge(before - unsent.memory_bytes());
+}
+
+void LinkCommands::note_retained(bool may_backdate) {
+  const Instant now = context_.step.now;
+  const Instant since = context_.jetstream.unread_since();
+  if (may_backdate && dated_at_ <= since && since < now && context_.has_peers &&
+      context_.uplink.is_timed() && std::exchange(context_.paused_at, since) != since) {
+    context_.batches_begin_at = now + batch_delay_after_pause;
+  }
+  if (!may_backdate || now >= context_.batches_begin_at) {
+    dated_at_ = now;
+  }
+}
+
+void LinkCommands::on_abandoned() {
+  if (context_.step.now < context_.batches_begin_at && dated_at_ <= context_.paused_at) {
+    abandoned_at_ = context_.paused_at;
+  }
+}
+
+void LinkCommands::backdate(PendingCommand& unsent) {
+  Command command;
+  if (!abandoned_at_.has_value() || !decode(unsent.bytes, command)) {
+    return;
+  }
+  const GatewayTime date = context_.clock(context_.step.now - *abandoned_at_);
+  auto* const ordered = std::get_if<OrderedPublish>(&command.action);
+  if (ordered != nullptr && ordered->publish.message.retain && ordered->time > date) {
+    ordered->time = date;
+    ordered->publish.token = abandoned_token;
+    rewrite(unsent, *ordered);
   }
 }
 

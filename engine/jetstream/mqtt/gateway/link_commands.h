@@ -1,6 +1,7 @@
 // LinkCommands: queues the commands of one connection, and charges them until they are answered.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 
 #include "engine/jetstream/mqtt/gateway/gateway_context.h"
@@ -30,16 +31,31 @@ class LinkCommands {
   // server that starts during an outage accepts messages before it knows the level.
   void make_unordered(PendingCommand& unsent);
 
+  // The connection has failed or was replaced. If that shows right after a pause, its client has
+  // left during the pause, and its retained QoS 0 messages date from the start of it (ADR 111).
+  void on_abandoned();
+  // For a retained message that was read at that time.
+  Instant date_of(Instant read_at) const {
+    return abandoned_at_.has_value() ? std::min(read_at, *abandoned_at_) : read_at;
+  }
+  void backdate(PendingCommand& unsent);
+
   // submit() holds commands back until the coordinator knows the connection.
   void hold() { held_ = std::make_unique<std::deque<PendingCommand>>(); }
   void release_held();
   void drop_held();
 
  private:
+  void note_retained(bool may_backdate);
+  void rewrite(PendingCommand& unsent, Action action);
+
   GatewayContext& context_;
   const ConnectionNumber number_;
   std::uint64_t bytes_ = 0;
   std::optional<Verdict> refusal_;
+  // Of the CONNECT or the last retained message that keeps its date. No later one may precede it.
+  Instant dated_at_ = context_.step.now;
+  std::optional<Instant> abandoned_at_;
   std::unique_ptr<std::deque<PendingCommand>> held_;
 };
 

@@ -33,7 +33,8 @@ void LinkWill::take_watermark() {
 
 // While this process was paused, the client may have left and reported to another server.
 Duration LinkWill::unnoticed_for() const {
-  return context_.step.now - std::max(context_.jetstream.unread_since(), status_at_);
+  return context_.step.now -
+         std::max(context_.jetstream.unread_since(), commands_.date_of(status_at_));
 }
 
 void LinkWill::close(const Closure& closure) {
