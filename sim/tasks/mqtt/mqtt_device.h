@@ -99,8 +99,9 @@ class MqttDevice {
     poll();
   }
 
-  Node* server = nullptr;                       // null: any
-  std::map<std::string, std::uint64_t> values;  // the last one of each topic
+  Node* server = nullptr;                            // null: any
+  std::map<std::string, std::uint64_t> values;       // the last one of each topic
+  std::map<std::string, std::uint64_t> live_values;  // of those without the retain flag
   std::vector<std::uint64_t> acknowledged;
   std::vector<std::uint64_t> delivered;
 
@@ -149,6 +150,9 @@ class MqttDevice {
     for (const MqttMessage& message : events.delivered) {
       delivered.push_back(message.number);
       values[message.topic] = message.number;
+      if (!message.retain) {
+        live_values[message.topic] = message.number;
+      }
     }
   }
 

@@ -143,6 +143,41 @@ void report_into_a_pause(TaskWorld& world) {
   }
 }
 
+// A bridge's old connection ends in an outage, and its will loses against the status that the new
+// one has retained before. Home Assistant ignores a correction with the retain flag.
+void correct_a_provisional_will(TaskWorld& world) {
+  constexpr std::uint64_t command = 7;
+  MqttDevice old_bridge(world, with_status("bridge-1", "home/bridge"));
+  MqttDevice bridge(world, with_status("bridge-2", "home/bridge"));
+  MqttDevice hub(world, {.id = "hub",
+                         .is_persistent = false,
+                         .filter = "home/#",
+                         .filter_qos = one_in(world, 2) ? 0U : 1U});
+  MqttDevice door(world, {.id = "door", .filter = "home/door", .filter_qos = 1});
+  Node& last = world.nodes()[world.random().below(3)];
+  old_bridge.server = bridge.server = hub.server = door.server = &last;
+  old_bridge.report("home/bridge", online, 1);
+  const Instant silent_since = world.now();
+  hub.subscribe();
+  door.subscribe();
+  hub.report("home/door", command, 1);
+  keep_connected(world, {&hub, &door}, seconds(2));
+  bridge.report("home/bridge", online, 1);
+  // Its keep-alive ends after 30 s.
+  keep_connected(world, {&bridge, &hub, &door}, silent_since + seconds(24) - world.now());
+  begin_an_outage(world, last, {&bridge, &hub, &door});
+  keep_connected(world, {&bridge, &hub, &door}, seconds(20));
+  require(std::ranges::count(hub.delivered, offline) > 0, "the will does not fall in the outage");
+  // The will stands if the new leader has restarted, and so does not know the age of the status.
+  require(hub.live_values["home/bridge"] == read_retained(world)["home/bridge"],
+          "a correction is missing or has the retain flag");
+  require(std::ranges::count(hub.delivered, command) == 1 && door.delivered.size() == 1,
+          "a correction repeats the message of another topic");
+  for (MqttDevice* const each : {&old_bridge, &bridge, &hub, &door}) {
+    each->disconnect();
+  }
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_status_tasks() {
@@ -151,6 +186,7 @@ std::vector<Task> mqtt_status_tasks() {
       {.name = "features/mqtt_status_cleared", .play = clear_a_status},
       {.name = "features/mqtt_status_unretained", .play = reconnect_in_an_outage, .nodes = {3}},
       {.name = "features/mqtt_status_paused", .play = report_into_a_pause, .nodes = {3}},
+      {.name = "features/mqtt_status_corrected", .play = correct_a_provisional_will, .nodes = {3}},
   };
   for (Task& task : tasks) {
     task.has_random_faults = false;

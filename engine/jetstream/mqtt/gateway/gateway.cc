@@ -129,7 +129,7 @@ void Gateway::on_event(Event& event) {
     context_.uplink.send_clock();
   } else if (std::holds_alternative<Missed>(event.notice) && event.connection != 0) {
     if (Link* const resumed = find(event.connection)) {
-      resumed->refresh_retained(0);
+      resumed->refresh_retained(Refresh::qos_0);
     }
   } else if (std::holds_alternative<Missed>(event.notice)) {
     may_be_unregistered_ = context_.is_degraded;
@@ -303,10 +303,10 @@ void Gateway::reconcile() {
     return;
   }
   if (!context_.is_degraded && context_.unstored.size() == 0) {
-    context_.live.on_refreshed();
     for (const auto& [number, link] : links_) {
-      link->refresh_retained();
+      link->refresh_retained(Refresh::unordered);
     }
+    context_.live.on_refreshed();
   } else if (now >= notice_at_) {
     notice_at_ = now + outage_notice_interval;
     context_.bus.send(context_.bus.all_gateways_address(),

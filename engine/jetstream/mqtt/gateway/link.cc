@@ -107,7 +107,7 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
   discharge(pending.memory_bytes());
 }
 
-void Link::on_notice(const Notice& notice) {
+void Link::on_notice(Notice& notice) {
   if (std::holds_alternative<Evicted>(notice)) {
     replies_.abandon_streams_at(context_.step.now + takeover_grace);
     if (client_ != nullptr) {
@@ -120,9 +120,8 @@ void Link::on_notice(const Notice& notice) {
   if (client_ == nullptr || is_connecting()) {
     return;
   }
-  if (const auto* const delivery = std::get_if<Deliver>(&notice)) {
-    if (delivery->position.has_value() || !delivery->message.retain ||
-        !subscriptions_.fetches().is_overtaken(delivery->message)) {
+  if (auto* const delivery = std::get_if<Deliver>(&notice)) {
+    if (subscriptions_.fetches().prepare(*delivery)) {
       queue_.deliver(*delivery);
     }
   } else if (const auto* const pubrel = std::get_if<SendPubrel>(&notice)) {
@@ -586,7 +585,7 @@ void Link::submit_release(std::uint16_t packet_id, bool is_silent) {
 void Link::on_missed() {
   if (is_persistent_) {
     subscriptions_.fetches().forget_own();
-    refresh_retained();  // its queue has the rest
+    refresh_retained(Refresh::all);  // its queue has the rest
   } else if (is_opened_ && subscriptions_.is_listening()) {
     ++context_.step.mqtt_workspace->statistics.resync_disconnects;
     lose(StateResult::unavailable, "it may have missed messages while this server was cut off");

@@ -50,7 +50,7 @@ class Link final : public mqtt::SessionLink {
   void close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Duration silence);
 
   void on_outcome(const PendingCommand& pending, const Action& action, Outcome& outcome);
-  void on_notice(const Notice& notice);
+  void on_notice(Notice& notice);
   void on_stored(StreamWrites::Ticket ticket, StateResult result, std::string_view reason);
   void on_new_channel();
   void on_timer();
@@ -73,8 +73,8 @@ class Link final : public mqtt::SessionLink {
   bool take_direct_publishes() { return std::exchange(has_published_directly_, false); }
   // Live events are lost: a clean subscriber must start again.
   void on_missed();
-  void refresh_retained(std::uint8_t qos_max = 2) {
-    if (client_ != nullptr && is_opened_ && !subscriptions_.refresh_retained(qos_max)) {
+  void refresh_retained(Refresh scope) {
+    if (client_ != nullptr && is_opened_ && !subscriptions_.refresh_retained(scope)) {
       lose(mqtt::StateResult::quota_exceeded, "it cannot be sent the retained messages again");
     }
   }

@@ -80,16 +80,33 @@ void LinkSubscriptions::unsubscribe(std::string_view filter, bool is_local) {
   submit(Unsubscribe{filter}, is_local);
 }
 
-bool LinkSubscriptions::refresh_retained(std::uint8_t qos_max) {
+bool LinkSubscriptions::refresh_retained(Refresh scope) {
   if (fetches_.is_full()) {
     return false;
   }
   for (const StateSubscription& subscription : client_->retained_subscriptions()) {
-    if (subscription.qos <= qos_max) {
+    if (scope == Refresh::unordered) {
+      correct_unordered(subscription);
+    } else if (scope == Refresh::all || subscription.qos == 0) {
       commands_.submit(fetches_.add(subscription));
     }
   }
   return true;
+}
+
+void LinkSubscriptions::correct_unordered(StateSubscription subscription) {
+  const std::optional<std::vector<std::string_view>> subjects =
+      context_.live.find_unordered(subscription.subject);
+  if (subjects.has_value() && subjects->empty()) {
+    return;
+  }
+  // A queue takes all that the filter matches, and this gateway cannot select from it.
+  if (!subjects.has_value() || (is_persistent_ && subscription.qos > 0)) {
+    commands_.submit(fetches_.add(subscription));
+    return;
+  }
+  subscription.qos = 0;  // like the copies that it corrects
+  commands_.submit(fetches_.add_correction(subscription, *subjects));
 }
 
 void LinkSubscriptions::on_outcome(StateResult result) {

@@ -14,6 +14,13 @@
 
 namespace rubus::mqtt_state {
 
+// Which retained messages a connection gets again.
+enum class Refresh : std::uint8_t {
+  all,
+  qos_0,      // those of its QoS 0 subscriptions
+  unordered,  // those of the topics that LiveReceiver has noted
+};
+
 class LinkSubscriptions {
  public:
   // `client` is reset when the connection closes.
@@ -37,7 +44,7 @@ class LinkSubscriptions {
   void subscribe(const StateSubscription& subscription, bool sends_retained, bool is_local);
   void unsubscribe(std::string_view filter, bool is_local);
   // False if the connection has too many fetches already.
-  bool refresh_retained(std::uint8_t qos_max);
+  bool refresh_retained(Refresh scope);
   // For a change that was not answered early.
   void on_outcome(StateResult result);
   // False if the command needs the coordinator. Pending commands come in their order, and are
@@ -64,6 +71,7 @@ class LinkSubscriptions {
 
  private:
   bool is_own_backfill(const PublishCommand& publish, ConnectionNumber number) const;
+  void correct_unordered(StateSubscription subscription);
   bool needs_commit(const Action& action) const;
   void submit(const Action& action, bool is_local, std::optional<Verdict> verdict = std::nullopt);
   bool defers_live_messages() const { return release_at_ != Instant::never(); }

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 
-#include "engine/base/checksum.h"
+#include "engine/mqtt_state/filter_table.h"
 #include "engine/mqtt_state/live_copy.h"
+#include "engine/routing/subject.h"
 #include "engine/session/client_connection.h"
 
 namespace rubus::mqtt_state {
@@ -12,6 +13,7 @@ namespace {
 
 constexpr std::size_t publishing_gateways_max = 256;
 constexpr std::size_t unordered_topics_max = 1024;
+constexpr std::size_t unordered_bytes_max = std::size_t{64} << 10U;
 constexpr Duration refresh_delay = milliseconds(2500);  // more than two OutageNotice intervals
 
 }  // namespace
@@ -47,8 +49,8 @@ void LiveReceiver::on_live(const Live& event, mqtt::SessionClient* publisher,
       is_repeated(live, message, unstored)) {
     return;
   }
-  if (message.retain && !unordered_.empty()) {
-    unordered_.erase(hash_of(message.subject, jetstream_.step.table_seed));
+  if (message.retain && unordered_.erase(message.subject) == 1) {
+    unordered_bytes_ -= message.subject.size();
   }
   // Shared subscriptions, NATS clients and other accounts get the copy that travels over routes.
   subscribers_.plain.clear();
@@ -81,8 +83,8 @@ void LiveReceiver::on_watermark(const Watermark& watermark) {
 }
 
 void LiveReceiver::note_unordered(std::string_view subject) {
-  if (unordered_.size() < unordered_topics_max) {
-    unordered_.insert(hash_of(subject, jetstream_.step.table_seed));
+  if (unordered_.size() < unordered_topics_max && unordered_bytes_ < unordered_bytes_max) {
+    unordered_bytes_ += unordered_.emplace(subject).second ? subject.size() : 0;
   } else {
     has_overflowed_ = true;
   }
@@ -91,8 +93,28 @@ void LiveReceiver::note_unordered(std::string_view subject) {
 
 void LiveReceiver::postpone_refresh() { refresh_at_ = jetstream_.step.now + refresh_delay; }
 
+std::optional<std::vector<std::string_view>> LiveReceiver::find_unordered(
+    std::string_view filter_subject) const {
+  if (has_overflowed_) {
+    return std::nullopt;
+  }
+  std::vector<std::string_view> found;
+  for (const std::string& pattern : patterns_of(filter_subject)) {
+    const std::string_view prefix =
+        std::string_view(pattern).substr(0, pattern.find_first_of("*>"));
+    for (auto at = unordered_.lower_bound(prefix);
+         at != unordered_.end() && at->starts_with(prefix); ++at) {
+      if (subject_matches(pattern, *at)) {
+        found.emplace_back(*at);
+      }
+    }
+  }
+  return found;
+}
+
 void LiveReceiver::on_refreshed() {
   unordered_.clear();
+  unordered_bytes_ = 0;
   has_overflowed_ = false;
 }
 

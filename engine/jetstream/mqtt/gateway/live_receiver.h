@@ -34,6 +34,9 @@ class LiveReceiver {
   Instant refresh_at() const {
     return unordered_.empty() && !has_overflowed_ ? Instant::never() : refresh_at_;
   }
+  // Those of the noted topics that the filter matches. None if there were too many to note.
+  std::optional<std::vector<std::string_view>> find_unordered(
+      std::string_view filter_subject) const;
   void on_refreshed();
 
  private:
@@ -49,8 +52,9 @@ class LiveReceiver {
   SortedMap<GatewayId, std::uint64_t> serials_;  // the highest of each publishing gateway
   bool is_delivering_ = false;
   SortedSet<ConnectionNumber> queued_for_;
-  MatchResult subscribers_;             // kept for its buffer
-  SortedSet<std::uint64_t> unordered_;  // hashes of subjects
+  MatchResult subscribers_;           // kept for its buffer
+  SortedSet<std::string> unordered_;  // subjects
+  std::size_t unordered_bytes_ = 0;
   bool has_overflowed_ = false;
   Instant refresh_at_;
 };

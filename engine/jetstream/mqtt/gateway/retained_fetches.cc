@@ -12,6 +12,7 @@ constexpr std::size_t fetches_max = 16'384;
 constexpr std::size_t live_retained_max = 16'384;
 constexpr std::uint64_t live_retained_bytes = 32;
 constexpr std::uint64_t own_topic_bytes = 32;
+constexpr std::uint64_t corrected_topic_bytes = 24;
 constexpr std::uint64_t no_payload = 0;  // in place of a hash: every retained message is overtaken
 
 }  // namespace
@@ -34,6 +35,39 @@ const FetchRetained& RetainedFetches::add(const StateSubscription& subscription)
   return fetches_.back();
 }
 
+const FetchRetained& RetainedFetches::add_correction(
+    const StateSubscription& subscription, const std::vector<std::string_view>& subjects) {
+  const FetchRetained& fetch = add(subscription);
+  for (const std::string_view subject : subjects) {
+    if (corrected_.emplace(fetch.number, hash_of(subject, step_.table_seed)).second) {
+      memory_.add(corrected_topic_bytes);
+    }
+  }
+  return fetch;
+}
+
+bool RetainedFetches::is_correcting() const {
+  return !corrected_.empty() && corrected_.begin()->first == fetches_.front().number;
+}
+
+bool RetainedFetches::prepare(Deliver& delivery) const {
+  StateMessage& message = delivery.message;
+  if (delivery.position.has_value() || !message.retain) {
+    return true;
+  }
+  if (is_overtaken(message)) {
+    return false;
+  }
+  // Without the flag, it may be a live message for a shared subscription.
+  if (!is_correcting() || delivery.identifiers.empty() ||
+      (delivery.identifiers.front() & plain_copy_flag) == 0) {
+    return true;
+  }
+  const FetchRetained& fetch = fetches_.front();
+  message.retain = fetch.subscription.retain_as_published;
+  return corrected_.contains(std::pair(fetch.number, hash_of(message.subject, step_.table_seed)));
+}
+
 void RetainedFetches::cancel(std::string_view filter) {
   const std::uint64_t hash = hash_of(filter, step_.table_seed);
   for (auto at = index_.lower_bound(std::pair(hash, std::uint64_t{0}));
@@ -52,6 +86,9 @@ void RetainedFetches::on_progress(const FetchProgress& progress) {
   if (progress.next.has_value()) {
     first.from = std::max(first.from, *progress.next);
     return;
+  }
+  for (; is_correcting(); corrected_.erase(corrected_.begin())) {
+    memory_.set(memory_.bytes() - corrected_topic_bytes);
   }
   memory_.set(memory_.bytes() - first.memory_bytes());
   index_.erase(std::pair(hash_of(first.subscription.filter, step_.table_seed), progress.number));

@@ -16,13 +16,18 @@ class RetainedFetches {
   bool is_full() const;
   bool has(std::string_view filter) const;
   const FetchRetained& add(const StateSubscription& subscription);
+  // A fetch that delivers only these topics, and as live messages: Home Assistant ignores a topic's
+  // second message with the retain flag.
+  const FetchRetained& add_correction(const StateSubscription& subscription,
+                                      const std::vector<std::string_view>& subjects);
+  // False if the client must not get the message. Clears the retain flag of a correction.
+  bool prepare(Deliver& delivery) const;
   void cancel(std::string_view filter);
   void on_progress(const FetchProgress& progress);
 
   // A live copy that came over a route can overtake the retained message that it replaces.
   // `is_deferred`: it waits behind the retained messages, none of which may then be newer.
   void on_live_retained(std::string_view subject, std::string_view payload, bool is_deferred);
-  bool is_overtaken(const StateMessage& retained) const;
 
   // The topics whose last retained message the connection has published itself. For No Local they
   // count as overtaken: at a bridge, an old value that comes back would replace a new one.
@@ -37,12 +42,16 @@ class RetainedFetches {
     bool may_be_repeat = false;  // of QoS 2, which the coordinator does not store again
   };
 
+  bool is_overtaken(const StateMessage& retained) const;
+  // Whether the first fetch is a correction.
+  bool is_correcting() const;
   void forget_live_retained();
 
   StepContext& step_;
   std::uint64_t made_ = 0;
   SlimDeque<FetchRetained> fetches_;
-  SortedSet<std::pair<std::uint64_t, std::uint64_t>> index_;  // hash of the filter, number
+  SortedSet<std::pair<std::uint64_t, std::uint64_t>> index_;      // hash of the filter, number
+  SortedSet<std::pair<std::uint64_t, std::uint64_t>> corrected_;  // number, hash of the subject
   // While fetches are unfinished, by hash of the subject: the last fetch before a live retained
   // message, and the hash of its payload.
   SortedMap<std::uint64_t, std::pair<std::uint64_t, std::uint64_t>> live_retained_;
