@@ -17,6 +17,7 @@ struct Candidate {
   std::int64_t led = 0;
   bool is_avoided = false;
   bool is_leader = false;
+  bool lacks_tags = false;  // only a kept one can
 };
 
 bool has(const std::vector<MemberId>& members, MemberId member) {
@@ -75,15 +76,18 @@ std::vector<MemberId> place(const Catalogue& catalogue, const std::vector<Member
     if ((is_kept || may_be_added) && has_tags(node, tags)) {
       const MemberLoad load = catalogue.stream_index().load(member);
       candidates.push_back({member, is_kept, is_present, load.streams, load.led,
-                            has(request.avoided, member), member == request.leader});
+                            has(request.avoided, member), member == request.leader,
+                            !has_tags(node, request.tags)});
     }
   }
   if (candidates.size() < request.replicas) {
     return {};
   }
   std::sort(candidates.begin(), candidates.end(), [](const Candidate& a, const Candidate& b) {
-    return std::tuple(!a.is_kept, !a.is_present, a.is_avoided, !a.is_leader, a.streams, a.member) <
-           std::tuple(!b.is_kept, !b.is_present, b.is_avoided, !b.is_leader, b.streams, b.member);
+    return std::tuple(!a.is_kept, !a.is_present, a.is_avoided, a.lacks_tags, !a.is_leader,
+                      a.streams, a.member) < std::tuple(!b.is_kept, !b.is_present, b.is_avoided,
+                                                        b.lacks_tags, !b.is_leader, b.streams,
+                                                        b.member);
   });
   keep_unique_tags(catalogue, request, candidates);
   if (candidates.size() < request.replicas) {

@@ -341,7 +341,8 @@ void expire_beside_a_due_schedule(TaskWorld& world) {
   world.send({"A.late", "", schedule_in(world, milliseconds(1500)) + "Nats-TTL: 1s\r\n\r\n", ""});
   world.send({"A.key", "", "NATS/1.0\r\nNats-TTL: 1s\r\n\r\n", "value"});
   world.wait(milliseconds(300));
-  world.inject({FaultKind::outage, {0, 1, 2}, {}, 2'000'000, 0});
+  // The stores reopen at their first attempt, well before the 5 s end that a due schedule gets.
+  world.inject({FaultKind::outage, {0, 1, 2}, {}, 1'200'000, 0});
   world.wait(seconds(1));
   world.eventually(seconds(30), "an expired key stays", [&world] {
     const std::string answer(

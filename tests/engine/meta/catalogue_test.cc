@@ -333,6 +333,16 @@ TEST(Catalogue, fewer_replicas_keep_the_leader) {
   }
 }
 
+TEST(Catalogue, fewer_replicas_keep_a_server_that_still_has_the_tags) {
+  Catalogue catalogue = three_nodes();
+  catalogue.apply(4, NodeKnown{{3}, "n3", "h", {"eu"}});
+  const std::vector<MemberId> all{{1}, {2}, {3}};
+  PlacementRequest request{1, all, {"eu"}};
+  request.tags_of_kept.emplace();
+  request.leader = {1};
+  EXPECT_EQ(place(catalogue, all, request), (std::vector<MemberId>{{3}}));
+}
+
 TEST(Catalogue, replicas_go_to_different_unique_tags) {
   Catalogue catalogue = three_nodes();
   catalogue.apply(4, NodeKnown{{2}, "n2", "h", {"az:1"}});
