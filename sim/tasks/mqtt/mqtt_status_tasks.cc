@@ -62,43 +62,6 @@ void begin_an_outage(TaskWorld& world, const Node& last, const std::vector<MqttD
   keep_connected(world, devices, seconds(5));
 }
 
-// Births and wills are not retained. Two devices reconnect in an outage, and one of them then dies.
-void reconnect_in_an_outage(TaskWorld& world) {
-  const auto settings_of = [](const std::string& name) {
-    MqttSettings settings = with_status(name, "home/" + name);
-    settings.will.retain = false;
-    return settings;
-  };
-  MqttDevice old_plug(world, settings_of("plug"));
-  MqttDevice plug(world, settings_of("plug"));
-  MqttDevice lamp(world, settings_of("lamp"));
-  MqttDevice hub(world, {.id = "hub", .filter = "home/#", .filter_qos = 0});
-  MqttDevice absent(world, {.id = "absent", .filter = "home/lamp", .filter_qos = 1});
-  old_plug.server = plug.server = lamp.server = hub.server =
-      &world.nodes()[world.random().below(3)];
-  absent.subscribe();
-  absent.leave();
-  hub.subscribe();
-  old_plug.connect();
-  lamp.connect();
-  begin_an_outage(world, *hub.server, {&old_plug, &lamp, &hub});
-  if (one_in(world, 2)) {
-    old_plug.disconnect();  // otherwise it is taken over
-  }
-  lamp.disconnect();
-  world.wait(milliseconds(200));
-  plug.send({"home/plug", online, 0, false});
-  lamp.send({"home/lamp", online, 0, false});
-  lamp.disconnect();
-  keep_connected(world, {&plug, &hub}, seconds(20));
-  require(hub.values["home/plug"] == online, "a will follows the birth of the next connection");
-  require(hub.values["home/lamp"] == offline, "a dead device stays online");
-  absent.listen_for(1);
-  for (MqttDevice* const each : {&old_plug, &plug, &hub, &absent}) {
-    each->disconnect();
-  }
-}
-
 // A door reports into a paused server, moves to another one and reports again. A lamp stays, and a
 // meter leaves in good order: their values are later than the hub's.
 void report_into_a_pause(TaskWorld& world) {
@@ -184,7 +147,6 @@ std::vector<Task> mqtt_status_tasks() {
   std::vector<Task> tasks = {
       {.name = "features/mqtt_status_delayed", .play = report_during_a_will_delay},
       {.name = "features/mqtt_status_cleared", .play = clear_a_status},
-      {.name = "features/mqtt_status_unretained", .play = reconnect_in_an_outage, .nodes = {3}},
       {.name = "features/mqtt_status_paused", .play = report_into_a_pause, .nodes = {3}},
       {.name = "features/mqtt_status_corrected", .play = correct_a_provisional_will, .nodes = {3}},
   };

@@ -337,7 +337,7 @@ void Link::disconnect_if_due() {
     will_.disconnect_if_discarded();
   }
   if (submitted_publishes_ + local_publishes_ == 0 && !replies_.awaits_streams()) {
-    will_.disconnect_if_due(context_.clients.contains(client_id_));
+    will_.disconnect_if_due();
   }
 }
 

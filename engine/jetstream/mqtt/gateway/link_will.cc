@@ -75,15 +75,11 @@ bool LinkWill::is_overtaken() const {
   return later != nullptr && later->publisher != 0 && later->backfill.time > time_;
 }
 
-// The coordinator's copy of an unretained will must not follow the messages of the client's next
-// connection. A batch cannot be recalled, so the Disconnect waits here until the outage ends.
-void LinkWill::disconnect_if_due(bool has_successor) {
-  const bool would_repeat = !will_.retain && (owes_copy_ || has_sent_copy_);
-  if (awaits_return() || awaits_watermark_ || !(owes_date_ || disconnect_.has_value()) ||
-      (would_repeat && context_.is_degraded)) {
+void LinkWill::disconnect_if_due() {
+  if (awaits_return() || awaits_watermark_ || !(owes_date_ || disconnect_.has_value())) {
     return;
   }
-  if (is_overtaken() || (would_repeat && has_sent_copy_ && has_successor)) {
+  if (is_overtaken()) {
     discard();
     disconnect_if_discarded();
   }
@@ -120,7 +116,6 @@ void LinkWill::publish_if_due() {
   }
   // The client may have returned to another server, which only the backfill can find out.
   if (!is_postponed_ || !will_.retain || context_.is_degraded) {
-    has_sent_copy_ = true;
     publish_will_provisionally(context_, will_, is_registered_);
   }
 }

@@ -53,8 +53,7 @@ class LinkWill {
   void leave_to_coordinator() { owes_copy_ = false; }
   void disconnect_if_discarded();
   // Call only when the coordinator, or this gateway, has sent out the client's last message.
-  // `has_successor`: a later connection with its client id is open on this server.
-  void disconnect_if_due(bool has_successor);
+  void disconnect_if_due();
   void publish_if_due();
   bool is_settled() const {
     return !awaits_return() && !owes_copy_ && !owes_date_ && !disconnect_.has_value();
@@ -73,7 +72,6 @@ class LinkWill {
   bool awaits_watermark_ = false;
   bool is_registered_ = false;
   bool owes_copy_ = false;  // for live subscribers, if the coordinator cannot send it
-  bool has_sent_copy_ = false;
   bool owes_date_ = false;
   bool is_postponed_ = false;
   std::uint64_t seen_sequence_ = 0;  // the client's own status lies below it
