@@ -99,9 +99,8 @@ class MqttDevice {
     poll();
   }
 
-  Node* server = nullptr;                            // null: any
-  std::map<std::string, std::uint64_t> values;       // the last one of each topic
-  std::map<std::string, std::uint64_t> live_values;  // of those without the retain flag
+  Node* server = nullptr;                       // null: any
+  std::map<std::string, std::uint64_t> values;  // the last one of each topic
   std::vector<std::uint64_t> acknowledged;
   std::vector<std::uint64_t> delivered;
 
@@ -150,9 +149,6 @@ class MqttDevice {
     for (const MqttMessage& message : events.delivered) {
       delivered.push_back(message.number);
       values[message.topic] = message.number;
-      if (!message.retain) {
-        live_values[message.topic] = message.number;
-      }
     }
   }
 

@@ -107,7 +107,7 @@ void report_into_a_pause(TaskWorld& world) {
 }
 
 // A bridge's old connection ends in an outage, and its will loses against the status that the new
-// one has retained before. Home Assistant ignores a correction with the retain flag.
+// one has retained before.
 void correct_a_provisional_will(TaskWorld& world) {
   constexpr std::uint64_t command = 7;
   MqttDevice old_bridge(world, with_status("bridge-1", "home/bridge"));
@@ -132,8 +132,8 @@ void correct_a_provisional_will(TaskWorld& world) {
   keep_connected(world, {&bridge, &hub, &door}, seconds(20));
   require(std::ranges::count(hub.delivered, offline) > 0, "the will does not fall in the outage");
   // The will stands if the new leader has restarted, and so does not know the age of the status.
-  require(hub.live_values["home/bridge"] == read_retained(world)["home/bridge"],
-          "a correction is missing or has the retain flag");
+  require(hub.values["home/bridge"] == read_retained(world)["home/bridge"],
+          "a correction is missing");
   require(std::ranges::count(hub.delivered, command) == 1 && door.delivered.size() == 1,
           "a correction repeats the message of another topic");
   for (MqttDevice* const each : {&old_bridge, &bridge, &hub, &door}) {

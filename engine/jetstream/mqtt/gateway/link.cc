@@ -107,7 +107,7 @@ void Link::on_outcome(const PendingCommand& pending, const Action& action, Outco
   discharge(pending.memory_bytes());
 }
 
-void Link::on_notice(Notice& notice) {
+void Link::on_notice(const Notice& notice) {
   if (std::holds_alternative<Evicted>(notice)) {
     replies_.abandon_streams_at(context_.step.now + takeover_grace);
     if (client_ != nullptr) {
@@ -120,8 +120,8 @@ void Link::on_notice(Notice& notice) {
   if (client_ == nullptr || is_connecting()) {
     return;
   }
-  if (auto* const delivery = std::get_if<Deliver>(&notice)) {
-    if (subscriptions_.fetches().prepare(*delivery)) {
+  if (const auto* const delivery = std::get_if<Deliver>(&notice)) {
+    if (subscriptions_.fetches().admits(*delivery)) {
       queue_.deliver(*delivery);
     }
   } else if (const auto* const pubrel = std::get_if<SendPubrel>(&notice)) {

@@ -50,7 +50,7 @@ class Link final : public mqtt::SessionLink {
   void close(mqtt::SessionEnd end, std::optional<std::uint32_t> expiry, Duration silence);
 
   void on_outcome(const PendingCommand& pending, const Action& action, Outcome& outcome);
-  void on_notice(Notice& notice);
+  void on_notice(const Notice& notice);
   void on_stored(StreamWrites::Ticket ticket, StateResult result, std::string_view reason);
   void on_new_channel();
   void on_timer();

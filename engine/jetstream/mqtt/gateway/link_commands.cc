@@ -17,7 +17,9 @@ PendingCommand& LinkCommands::push(std::deque<PendingCommand>& queue, Action act
   if (const Publish* const request = publish_of(action)) {
     const StateMessage& message = request->message;
     if (message.retain) {
-      note_retained(message.qos == 0 && &queue == &context_.commands);
+      // An earlier date would make a message expire early.
+      note_retained(message.qos == 0 && !message.expiry.has_value() &&
+                    &queue == &context_.commands);
     }
     pending.origin = message.origin;
     pending.bytes.reserve(message.subject.size() + message.reply.size() + message.headers.size() +

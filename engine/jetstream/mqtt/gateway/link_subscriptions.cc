@@ -101,7 +101,8 @@ void LinkSubscriptions::correct_unordered(StateSubscription subscription) {
     return;
   }
   // A queue takes all that the filter matches, and this gateway cannot select from it.
-  if (!subjects.has_value() || (is_persistent_ && subscription.qos > 0)) {
+  if (!subjects.has_value() || (is_persistent_ && subscription.qos > 0) ||
+      context_.step.memory.is_loaded()) {
     commands_.submit(fetches_.add(subscription));
     return;
   }

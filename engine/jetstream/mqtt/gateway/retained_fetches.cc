@@ -50,8 +50,8 @@ bool RetainedFetches::is_correcting() const {
   return !corrected_.empty() && corrected_.begin()->first == fetches_.front().number;
 }
 
-bool RetainedFetches::prepare(Deliver& delivery) const {
-  StateMessage& message = delivery.message;
+bool RetainedFetches::admits(const Deliver& delivery) const {
+  const StateMessage& message = delivery.message;
   if (delivery.position.has_value() || !message.retain) {
     return true;
   }
@@ -63,9 +63,8 @@ bool RetainedFetches::prepare(Deliver& delivery) const {
       (delivery.identifiers.front() & plain_copy_flag) == 0) {
     return true;
   }
-  const FetchRetained& fetch = fetches_.front();
-  message.retain = fetch.subscription.retain_as_published;
-  return corrected_.contains(std::pair(fetch.number, hash_of(message.subject, step_.table_seed)));
+  return corrected_.contains(
+      std::pair(fetches_.front().number, hash_of(message.subject, step_.table_seed)));
 }
 
 void RetainedFetches::cancel(std::string_view filter) {

@@ -16,12 +16,11 @@ class RetainedFetches {
   bool is_full() const;
   bool has(std::string_view filter) const;
   const FetchRetained& add(const StateSubscription& subscription);
-  // A fetch that delivers only these topics, and as live messages: Home Assistant ignores a topic's
-  // second message with the retain flag.
+  // A fetch that delivers only these topics.
   const FetchRetained& add_correction(const StateSubscription& subscription,
                                       const std::vector<std::string_view>& subjects);
-  // False if the client must not get the message. Clears the retain flag of a correction.
-  bool prepare(Deliver& delivery) const;
+  // False if the client must not get the message.
+  bool admits(const Deliver& delivery) const;
   void cancel(std::string_view filter);
   void on_progress(const FetchProgress& progress);
 
