@@ -268,8 +268,8 @@ bool check_next_replica(const MonitorFacts& facts, const Asked& asked, Walks& wa
     return true;
   }
   if (walks.checks_placement && problems.empty()) {
-    if (std::string trouble = placement_trouble(facts, id, *stream); !trouble.empty()) {
-      problems.push_back({503, "JETSTREAM", std::move(trouble)});
+    if (const std::string trouble = placement_trouble(facts, id, *stream); !trouble.empty()) {
+      problems.push_back({503, "JETSTREAM", trouble, stream->account, name});
     }
   }
   const Replication& shared = *facts.jetstream.replication();
