@@ -7,23 +7,31 @@ namespace rubus {
 
 namespace {
 
-constexpr std::array<char, 512> sector{};
+constexpr std::array<char, hole_bytes_min> sector{};
+
+// Zeros that reach an end of `bytes` may continue beyond it.
+bool is_in_hole(std::string_view bytes, std::size_t at) {
+  const std::size_t before = bytes.find_last_not_of('\0', at);
+  const std::size_t after = bytes.find_first_not_of('\0', at);
+  return bytes[at] == '\0' && (before == std::string_view::npos ||
+                               after == std::string_view::npos || after - before > sector.size());
+}
 
 }  // namespace
 
-// A hole can begin and end at any byte, but it is not shorter than a sector.
-bool has_hole(std::string_view records, Place place, std::uint64_t identity) {
+bool has_hole(std::string_view bytes, Place place, std::uint64_t identity, std::size_t size) {
+  const std::string_view records = bytes.substr(0, size);
   RecordWalk walk(records, place, identity);
   while (walk.next()) {
     if (!walk.is_body_whole() && !walk.is_body_erased() &&
-        (walk.body().ends_with('\0') ||
+        (is_in_hole(bytes, walk.body_at() + walk.body().size() - 1) ||
          walk.body().contains(std::string_view(sector.data(), sector.size())))) {
       return true;
     }
   }
   const std::size_t at = walk.place().offset - place.offset;
   const std::string_view head = walk.is_broken() ? records.substr(at, head_bytes) : "";
-  return head.starts_with('\0') || head.ends_with('\0');
+  return !head.empty() && (is_in_hole(bytes, at) || is_in_hole(bytes, at + head.size() - 1));
 }
 
 bool has_zero_header(std::string_view bytes) {

@@ -4,6 +4,7 @@
 // count as an I/O error until a segment has shown them for ten minutes (ADR 25).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -16,8 +17,13 @@ namespace rubus {
 // A volume that withholds data for so long has lost it.
 inline constexpr Duration volume_wait = seconds(600);
 
-// True if a damaged one of the `records`, which were read from `place`, shows zeros.
-bool has_hole(std::string_view records, Place place, std::uint64_t identity);
+// A hole can begin and end at any byte, but it is not shorter than a sector.
+inline constexpr std::uint32_t hole_bytes_min = 512;
+
+// True if a damaged record among the first `size` of the `bytes`, which were read from `place`,
+// shows zeros. The other bytes tell a hole from a record that ends with a zero.
+bool has_hole(std::string_view bytes, Place place, std::uint64_t identity,
+              std::size_t size = std::string_view::npos);
 
 // True if `bytes` hold a run of zeros that is as long as a record header.
 bool has_zero_header(std::string_view bytes);

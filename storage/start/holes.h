@@ -7,6 +7,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -49,9 +50,10 @@ class Holes {
     }
   }
 
-  // `records` were durable at `place`, and one of them is damaged.
-  void examine(std::string_view records, Place place, std::uint64_t identity) {
-    if (has_hole(records, place, identity)) {
+  // The first `size` of the `bytes` were durable at `place`, and one of their records is damaged.
+  void examine(std::string_view bytes, Place place, std::uint64_t identity,
+               std::size_t size = std::string_view::npos) {
+    if (has_hole(bytes, place, identity, size)) {
       note(place);
     }
   }

@@ -250,6 +250,7 @@ Recovery::PartsRead Recovery::parts_from(std::size_t at) const {
     read.bytes = end;
     dropped_bytes += wanted_[read.end].kind == RecordKind::dropped ? next.size : 0;
   }
+  read.bytes += hole_bytes_min;  // many parts end with a zero, which could also begin a hole
   return read;
 }
 
@@ -272,10 +273,10 @@ void Recovery::load(const DiskDone& done, std::vector<StoreEvent>& events) {
     const WantedPart& wanted = wanted_[at_];
     const std::size_t from = wanted.part.place.offset - begin.offset;
     const std::size_t size = head_bytes + wanted.part.size;
-    const std::string_view record =
-        done.bytes.view().substr(std::min(from, done.bytes.size()), size);
+    const std::string_view rest = done.bytes.view().substr(std::min(from, done.bytes.size()));
+    const std::string_view record = rest.substr(0, size);
     if (record.size() < size || !(take_part(wanted, record) || take_repaired(wanted, record))) {
-      holes_.examine(record, wanted.part.place, scan_.identity());
+      holes_.examine(rest, wanted.part.place, scan_.identity(), size);
       lose_state(wanted.log, trouble_at(segment_file(begin.segment), wanted.part.place.offset, size,
                                         "a part of its checkpoint is corrupt"));
     }

@@ -84,6 +84,7 @@ rubus_task_test(memory_of_a_snapshot memory/mqtt_sessions 363000000..363000000)
 rubus_task_test(restart_with_pinned_last_message reads/one_moment 365000005..365000005)
 rubus_task_test(removal_from_a_counted_span reads/one_moment 373000001..373000001)
 rubus_task_test(termination_during_checkpoint restores/account 365000079..365000079)
+rubus_task_test(corrupt_part_is_no_hole restores/account 435000000..435000000)
 rubus_task_test(commit_beside_snapshot leaders/planned 366000062..366000066)
 rubus_task_test(deposed_leader leaders/deposed 7..30)
 foreach(task sensors full_bucket full_follower old_keys dead_letters watchers waiting_copies

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/journal/zero_reads.h"
 #include "storage/space/erasure_pacer.h"
 #include "tests/storage/store_world.h"
 
@@ -146,6 +147,22 @@ TEST(Holes, zeros_at_the_end_count_even_if_the_superblocks_are_those_of_an_earli
   world.disk().overwrite(first_segment, world.disk().size_of(first_segment), std::string(96, '\0'));
   remove_superblock_extensions(world);
   expect_a_refusal_without_changes(world);
+}
+
+TEST(Holes, a_damaged_record_that_ends_with_a_zero_counts_only_before_further_zeros) {
+  const Place place{1, 4096};
+  const std::string damaged("body\0", 5);
+  Record record{.kind = RecordKind::part, .size = 5, .check = 1};
+  std::string bytes(head_bytes, '\0');
+  write_head(bytes.data(), record, place, 7);
+  bytes += damaged;
+  const auto counts_before = [&](std::size_t zeros, std::string_view rest) {
+    return has_hole(bytes + std::string(zeros, '\0') + std::string(rest), place, 7, bytes.size());
+  };
+  EXPECT_FALSE(counts_before(0, "next"));
+  EXPECT_FALSE(counts_before(hole_bytes_min - 2, "next"));
+  EXPECT_TRUE(counts_before(hole_bytes_min - 1, "next"));
+  EXPECT_TRUE(counts_before(0, ""));
 }
 
 TEST(Holes, superblocks_count_that_are_zeros_or_empty) {
