@@ -295,7 +295,11 @@ void ShardShell::step(Instant now, WallTime wall, std::span<Input> inputs) {
     }
   }
   ++steps_;
-  check_for_spinning(now);
+  // A backlog that a client has sent a few bytes at a time takes as many steps.
+  if (std::ranges::none_of(
+          inputs, [](const Input& each) { return std::holds_alternative<BytesReceived>(each); })) {
+    check_for_spinning(now);
+  }
   fresh_.clear();
   for (const ConnectionId id : driver_.output().sendable) {
     take_fresh(id);
