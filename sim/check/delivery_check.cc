@@ -60,12 +60,14 @@ void DeliveryCheck::on_ack(const Delivery& delivery, std::string_view word, Inst
     pending_.erase(found);
     // A last delivery gets two more seconds after a restart, so allow for one.
     const bool are_all_dead = std::all_of(pending_.begin(), pending_.end(), [&](const auto& each) {
-      return is_last(each.second) && each.second.latest + seconds(6) < now;
+      return is_last(each.second) && !each.second.awaits_pull &&
+             each.second.latest + seconds(6) < now;
     });
     floor_ = are_all_dead ? next_ - 1 : floor_;
     return;
   }
   message.is_nak = word != "+WPI";
+  message.awaits_pull = word == "-NAK";
   message.since = now;
   message.earliest = now + (word == "+WPI" ? ack_wait_ : word == "-NAK" ? Duration() : nak_delay);
   message.latest = message.earliest;
@@ -108,6 +110,11 @@ void DeliveryCheck::check_delivery(const Delivery& delivery, Instant now) {
     violate(name + " has the wrong delivery count " + number_text(delivery.deliveries));
   } else if (now + slack < message.earliest) {
     violate(name + " was redelivered before its deadline");
+  }
+  // As in nats-server, a pull gives up only the exhausted messages that precede its own.
+  for (auto& [sequence, other] : pending_) {
+    other.awaits_pull =
+        other.awaits_pull && message.deliveries > 0 && message.earliest <= other.since;
   }
   message = {delivery.deliveries, now, now + ack_wait_, now + ack_wait_, false};
   last_deliveries_ += is_last(message) ? 1 : 0;

@@ -29,6 +29,7 @@ class DeliveryCheck : public Check {
     Instant earliest;  // these differ if ack_wait changed after the deadline
     Instant latest;
     bool is_nak = false;
+    bool awaits_pull = false;  // after a plain NAK, until a later message is delivered
   };
   struct Pull {
     Instant at;
