@@ -17,9 +17,10 @@ constexpr std::uint32_t piece_bytes = std::uint32_t{256} << 10U;
 constexpr int empty_streams_max = 100;  // passed over at a time
 constexpr int rereads_max = 60;         // then the stream waits for the next round
 
-// A snapshot lists messages that its leader has deleted since, and therefore has not sent.
-bool is_catching_up(const StreamLog& log, Instant now) {
-  return !log.is_leader() && log.has_leader() && !log.is_current_at(now - interval);
+// A snapshot lists messages that its leader has deleted since, and therefore has not sent. The
+// follower may have been current just before it, so only a repeated read can tell.
+bool is_catching_up(const StreamLog& log, Instant now, bool has_reread) {
+  return !log.is_leader() && log.has_leader() && !(has_reread && log.is_current_at(now - interval));
 }
 
 }  // namespace
@@ -65,7 +66,7 @@ void Scrub::on_read(const MessagesRead& read) {
   StreamHost* const home = streams_.find(read.log);
   if (read.damaged == 0) {
     at_.next = read.messages.empty() ? at_.last + 1 : read.messages.back().sequence + 1;
-  } else if (home != nullptr && !is_catching_up(home->log(), context_.step.now)) {
+  } else if (home != nullptr && !is_catching_up(home->log(), context_.step.now, at_.rereads > 0)) {
     next_at_ = context_.step.now + beside_damage;
     at_.next = read.damaged + 1;
     home->replica().damaged().note(read.damaged);
