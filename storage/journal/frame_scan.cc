@@ -21,6 +21,13 @@ void FrameScan::go_to(Place place) {
   is_at_end_ = false;
 }
 
+std::string_view FrameScan::from_frame() const {
+  const bool is_in_read = frame_place_.segment == place_.segment &&
+                          frame_place_.offset >= read_at_ &&
+                          frame_place_.offset - read_at_ + frame_.size() <= read_.size();
+  return is_in_read ? read_.view().substr(frame_place_.offset - read_at_) : frame_.view();
+}
+
 // One more than the file has shows where it ends. The size of a frame is a word of that file.
 std::uint32_t FrameScan::bytes_to_ask(Place place, std::size_t wanted) const {
   if (files_ != nullptr) {

@@ -49,6 +49,8 @@ class FrameScan {
   Place place() const { return place_; }
   const Slice& frame() const { return frame_; }  // the last whole one
   Place frame_place() const { return frame_place_; }
+  // frame() and the bytes that were read behind it.
+  std::string_view from_frame() const;
   // Its records; `view` is what next() has said of it.
   RecordWalk records(const FrameView& view) const {
     return view.state == FrameState::whole && !view.has_erased

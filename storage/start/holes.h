@@ -51,8 +51,7 @@ class Holes {
   }
 
   // The first `size` of the `bytes` were durable at `place`, and one of their records is damaged.
-  void examine(std::string_view bytes, Place place, std::uint64_t identity,
-               std::size_t size = std::string_view::npos) {
+  void examine(std::string_view bytes, Place place, std::uint64_t identity, std::size_t size) {
     if (has_hole(bytes, place, identity, size)) {
       note(place);
     }

@@ -480,12 +480,14 @@ RecordWalk Recovery::walk_frame(const FrameView& view, Slice& bytes) {
   }
   Record head;
   Place place = scan_.frame_place();
-  holes_.examine(bytes.view(), place, scan_.identity());
+  std::size_t from = 0;
   if (bytes.size() < head_bytes || !read_head(bytes.data(), head, place, scan_.identity())) {
-    const std::size_t from = std::min<std::size_t>(head_bytes, bytes.size());
+    from = std::min<std::size_t>(head_bytes, bytes.size());
     bytes = bytes.part(from, bytes.size() - from);
     place = place + static_cast<std::uint32_t>(from);
   }
+  // Zeros in the header alone cost no record, and a footer begins with them.
+  holes_.examine(scan_.from_frame().substr(from), place, scan_.identity(), bytes.size());
   return {bytes.view(), place, scan_.identity()};
 }
 

@@ -404,7 +404,7 @@ bool Survey::is_known_frame() const {
 // A flush that its file is too short for was never completed, whatever zeros its messages hold.
 bool Survey::stops_at_hole() const {
   return has_head_of_frame() ? scan_.frame().size() == stopped_.size &&
-                                   has_hole(scan_.frame().view(), stop_, identity_)
+                                   has_hole(scan_.from_frame(), stop_, identity_, stopped_.size)
                              : has_zeros_behind_;
 }
 
