@@ -1,6 +1,7 @@
 #include "sim/tasks/task.h"
 
 #include "engine/base/text_number.h"
+#include "sim/world/replicas.h"
 
 namespace rubus::sim {
 
@@ -17,6 +18,10 @@ Scenario task_scenario(const Task& task, std::uint64_t seed) {
     play(world);
     if (world.faults().is_running()) {
       world.end_faults();
+    }
+    // The final comparison must not catch a follower while it applies the task's last entry.
+    if (!compare_replicas(world.nodes(), true).empty()) {
+      world.wait(milliseconds(250));
     }
   };
   scenario.knobs.streams = 1;
