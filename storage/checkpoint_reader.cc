@@ -82,15 +82,21 @@ void CheckpointReader::finish(Waiting& waiting, std::vector<StoreEvent>& events)
     answer.deferred.clear();
   }
   const auto* const request = std::get_if<ReadParts>(&waiting.request);
-  if (request == nullptr) {
-    events.emplace_back(std::move(answer));
-  } else if (answer.is_damaged && request->is_vital) {
+  // A stream that is rebuilt would stay offline after a passing error. A reopened store reads
+  // again.
+  const bool is_vital = request != nullptr ? request->is_vital
+                                           : std::get<ReadCheckpoint>(waiting.request).defer ==
+                                                 ReadCheckpoint::Defer::large_index;
+  if (answer.is_damaged && is_vital) {
     has_found_corruption_ = true;
     const PartPlace& part = waiting.wanted[waiting.at].part;
+    const std::string what =
+        request != nullptr ? "a page of a stream's index" : "a stream's checkpoint";
     events.emplace_back(StoreFailed{trouble_at(
         {DiskFileKind::segment, part.place.segment}, part.place.offset, head_bytes + part.size,
-        waiting.is_io_error ? "a page of a stream's index cannot be read"
-                            : "a page of a stream's index is corrupt")});
+        what + (waiting.is_io_error ? " cannot be read" : " is corrupt"))});
+  } else if (request == nullptr) {
+    events.emplace_back(std::move(answer));
   } else {
     events.emplace_back(PartsRead{answer.ticket, answer.log, answer.index, std::move(answer.parts),
                                   answer.is_damaged});

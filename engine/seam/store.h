@@ -187,7 +187,7 @@ struct ReadEntries {
 
 // Answered by CheckpointRead with the newest one that was saved, or with index 0 if there is none.
 struct ReadCheckpoint {
-  // `large_index`: the deferrable parts, if a start would defer them.
+  // `large_index`: the deferrable parts, if a start would defer them. The others are then vital.
   enum class Defer : std::uint8_t { nothing, large_index, everything };
 
   ReadTicket ticket;

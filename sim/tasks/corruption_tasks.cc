@@ -7,6 +7,7 @@
 #include "engine/base/text_number.h"
 #include "sim/tasks/memory_steps.h"
 #include "sim/tasks/task.h"
+#include "sim/world/load_connection.h"
 
 namespace rubus::sim {
 namespace {
@@ -343,6 +344,25 @@ void get_past_many_corrupt_messages(TaskWorld& world) {
   require(world.leader_of("A") == leader, "messages that no replica has move the leader");
 }
 
+// A leader that is cut off takes a message, and must then rebuild its stream from the checkpoint.
+void rebuild_from_an_unreadable_volume(TaskWorld& world) {
+  world.create_stream("A");
+  store_fragile_messages(world, 1, 100);
+  move_leader(world, "A", 1);
+  LoadConnection publisher(world.stage(), world.nodes()[1], "publisher", "publisher.*");
+  world.wait(milliseconds(200));
+  world.inject({FaultKind::partition, {1}, {}, 2'500'000, 0});
+  world.inject({FaultKind::unreadable, {1}, one_in(world, 2) ? "missing" : "zeros", 12'000'000, 0});
+  publisher.publish("A.a", "publisher.1", "lost");
+  publisher.flush();
+  world.wait(seconds(13));
+  publisher.close();
+  world.end_faults();
+  wait_for_replicas(world, "A");
+  move_leader(world, "A", 1);
+  world.verify("A");
+}
+
 // One of two replicas starts with a corrupt log, so the other cannot be elected without its vote.
 void corrupt_the_log_of_a_pair(TaskWorld& world) {
   world.api("STREAM.CREATE.A",
@@ -506,6 +526,9 @@ std::vector<Task> corruption_tasks() {
        .nodes = {1},
        .configure = use_network_volumes},
       {.name = "copies/lasting_zeros", .play = skip_lasting_zeros, .nodes = {1, 3}},
+      {.name = "copies/unreadable_rebuild",
+       .play = rebuild_from_an_unreadable_volume,
+       .nodes = {3}},
       {.name = "copies/unreadable_move", .play = move_with_an_unreadable_message, .nodes = {3}},
       {.name = "copies/unreadable_leader", .play = replace_a_leader_that_cannot_read, .nodes = {3}},
       {.name = "copies/corrupt_get", .play = get_past_corrupt_messages, .nodes = {1, 3}},

@@ -519,9 +519,7 @@ void LocalReplicas::on(CheckpointRead& read) {
   }
   take_raft_state(read.parts);
   TransferProgress::take_from(read.parts);
-  if (read.is_damaged) {
-    read.parts.clear();
-  }
+  ensure(!read.is_damaged, "the store fails if it cannot read a checkpoint for a stream");
   if (read.index != 0 && !streams_.restore(read.log, read.index, read.parts, read.deferred)) {
     leave(id);
     return;
