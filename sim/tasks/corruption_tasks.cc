@@ -360,7 +360,8 @@ void rebuild_from_an_unreadable_volume(TaskWorld& world) {
   world.end_faults();
   wait_for_replicas(world, "A");
   move_leader(world, "A", 1);
-  world.verify("A");
+  add_consumer(world, "C", R"("ack_policy":"none")");
+  consume(world, "C", 4, false);  // the others were purged
 }
 
 // One of two replicas starts with a corrupt log, so the other cannot be elected without its vote.
