@@ -66,6 +66,7 @@ void Scrub::on_read(const MessagesRead& read) {
   StreamHost* const home = streams_.find(read.log);
   if (read.damaged == 0) {
     at_.next = read.messages.empty() ? at_.last + 1 : read.messages.back().sequence + 1;
+    at_.rereads = 0;
   } else if (home != nullptr && !is_catching_up(home->log(), context_.step.now, at_.rereads > 0)) {
     next_at_ = context_.step.now + beside_damage;
     at_.next = read.damaged + 1;

@@ -17,13 +17,14 @@ namespace rubus {
 // A volume that withholds data for so long has lost it.
 inline constexpr Duration volume_wait = seconds(600);
 
-// A hole can begin and end at any byte, but it is not shorter than a sector.
-inline constexpr std::uint32_t hole_bytes_min = 512;
+// A hole can begin and end at any byte, and can be as short as one write. Many records end with a
+// few zeros, so recovery asks for this many before it keeps the whole store closed.
+inline constexpr std::uint32_t hole_bytes_min = 8;
 
 // True if a damaged record among the first `size` of the `bytes`, which were read from `place`,
-// shows zeros. The other bytes tell a hole from a record that ends with a zero.
-bool has_hole(std::string_view bytes, Place place, std::uint64_t identity,
-              std::size_t size = std::string_view::npos);
+// shows zeros. Those at its ends count if there are `run_min` in a row, or if `bytes` end there.
+bool has_hole(std::string_view bytes, Place place, std::uint64_t identity, std::size_t size,
+              std::size_t run_min = hole_bytes_min);
 
 // True if `bytes` hold a run of zeros that is as long as a record header.
 bool has_zero_header(std::string_view bytes);

@@ -165,6 +165,29 @@ TEST(Holes, a_damaged_record_that_ends_with_a_zero_counts_only_before_further_ze
   EXPECT_TRUE(counts_before(0, ""));
 }
 
+// A network volume can keep each flush in a chunk of its own.
+TEST(Holes, one_small_flush_of_zeros_between_others_makes_a_reader_wait) {
+  StoreWorld world(1, append_only());
+  world.open();
+  std::vector<std::uint32_t> ends;
+  for (int flush = 0; flush < 3; ++flush) {
+    world.append(1, 20, true, true);
+    world.settle();
+    ends.push_back(static_cast<std::uint32_t>(world.disk().size_of(first_segment)));
+  }
+  std::string bytes = world.disk().read(first_segment, 0, ends[2]);
+  Record header;
+  ASSERT_TRUE(read_head(bytes.data(), header, {1, 0}, 0));
+  const auto must_wait = [&] {
+    return ZeroReads().may_be_temporary(std::string_view(bytes).substr(head_bytes), {1, head_bytes},
+                                        header.log, Instant());
+  };
+  EXPECT_FALSE(must_wait());
+  ASSERT_LT(ends[1] - ends[0], 512U);
+  bytes.replace(ends[0], ends[1] - ends[0], ends[1] - ends[0], '\0');
+  EXPECT_TRUE(must_wait());
+}
+
 TEST(Holes, superblocks_count_that_are_zeros_or_empty) {
   for (const bool are_empty : {false, true}) {
     StoreWorld world(1, waiting_for_holes());
