@@ -286,7 +286,8 @@ bool ServiceResponses::on_response(const MessageSource& source, const PublishCom
   if (!is_taken && further.has_value()) {
     response.importer->responses(accounts_).forget(*further);
   }
-  if (!is_taken || is_last) {
+  // A pull outlasts its client's reconnection, and a consumer elsewhere goes on to serve it.
+  if (is_last || (!is_taken && response.answers_due == 0)) {
     forget(*key);
   }
   return is_taken;

@@ -154,6 +154,28 @@ class Workers(SharedCluster):
             worker.close()
             self.wait_waiting("AWAY", name, 0)
 
+    def test_an_imported_pull_takes_nothing_after_a_missed_heartbeat(self):
+        self.create(self.owner, "GAP")
+        self.consumer("GAP", "C", inactive_threshold=60 * SECOND)
+        node = self.follower("GAP")
+        request = json.dumps({"batch": 10, "expires": 60 * SECOND, "idle_heartbeat": SECOND // 5})
+        worker = self.connect(node, "mapped").sub("_INBOX.gap")
+        worker.pub("jobs.CONSUMER.MSG.NEXT.GAP.C", request, reply="_INBOX.gap")
+        self.assertEqual(worker.message().payload, b"")
+        worker.close()
+        threading.Event().wait(0.6)  # for a heartbeat
+        worker = self.connect(node, "mapped").sub("_INBOX.gap")
+        worker.pub("jobs.CONSUMER.MSG.NEXT.GAP.C", request, reply="_INBOX.gap")
+        self.assertEqual(worker.message().payload, b"")
+        jobs = [b"%d" % number for number in range(6)]
+        for job in jobs:
+            self.publish(self.owner, "gap.job", job)
+        received = []
+        for _ in range(40):
+            if len(received) < len(jobs) and (payload := worker.message().payload):
+                received.append(payload)
+        self.assertEqual(received, jobs)
+
     def test_a_large_batch_is_paced_on_every_server(self):
         self.create(self.owner, "BIG")
         for _ in range(200):
