@@ -48,6 +48,10 @@ Scenario mqtt_scenario(std::uint64_t seed) {
     // Some faults outlast the time after which the cluster gives up a server's clients.
     step.fault.us = 50'000 + below(3'000'000);
     step.fault.us += below(6) == 0 ? 9'000'000 : 0;
+    // Others end between the start of the degraded mode and that time.
+    if (seed % 4 == 2 && below(2) == 0) {
+      step.fault.us = 3'000'000 + below(6'000'000);
+    }
     step.fault.extra_us = step.fault.kind == FaultKind::slow ? 1'000 + below(200'000) : 0;
     const std::uint64_t first = random.below(servers);
     const std::uint64_t count = kind < server_kinds      ? 1 + random.below(servers)

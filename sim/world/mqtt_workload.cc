@@ -16,6 +16,7 @@ constexpr const char* state_filter = "state/shared/+";
 constexpr std::uint64_t device_offline = 1;
 constexpr std::uint64_t device_online = 2;
 constexpr std::size_t publish_window = 8;
+constexpr std::int64_t late_watcher_us = 3'500'000;  // after the start of a fault
 
 bool fills_a_disk(const Scenario& scenario) {
   return std::ranges::any_of(scenario.steps, [](const ScenarioStep& each) {
@@ -78,6 +79,15 @@ void MqttWorkload::add_writers_and_watchers() {
   }
   add(Role::watcher,
       {.id = "watcher-kept", .filter = state_filter, .filter_qos = 1, .subscribes_again = true});
+  // A degraded gateway admits these, perhaps as its first live subscribers.
+  for (const ScenarioStep& step : stage_.scenario.steps) {
+    if (step.fault.us > late_watcher_us && step.fault.us < 9'000'000) {
+      Actor& late = add(Role::watcher,
+                        {"watcher-late-" + number_text(actors_.size()), false, state_filter, 1});
+      late.connect_at = stage_.now + microseconds(step.at_us + late_watcher_us);
+      late.first_node = step.fault.nodes.empty() ? 0 : step.fault.nodes.front();
+    }
+  }
 }
 
 // Most topics are written rarely, so that a wrong value is not soon replaced.
@@ -285,10 +295,11 @@ void MqttWorkload::act(Actor& actor) {
 }
 
 void MqttWorkload::connect(Actor& actor) {
-  Node& node = nodes_[random_.below(nodes_.size())];
+  Node& node = nodes_[actor.first_node.value_or(random_.below(nodes_.size()))];
   if (stage_.now < actor.connect_at || !node.is_listening()) {
     return;
   }
+  actor.first_node.reset();
   actor.wire = &connect_workload(stage_, node, ConnectionKind::mqtt);
   actor.heard_at = stage_.now;
   actor.client.connect();

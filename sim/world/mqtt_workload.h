@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 
 #include "engine/base/random.h"
@@ -45,6 +46,7 @@ class MqttWorkload : public PollingWorkload {
     std::string receiver = {};  // its name in the model
     MqttMessage pattern = {};   // of what it publishes
     Wire* wire = nullptr;
+    std::optional<std::uint64_t> first_node = {};
     Instant connect_at = {};
     Instant heard_at = {};
   };

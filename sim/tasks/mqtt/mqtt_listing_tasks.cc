@@ -234,6 +234,58 @@ void repeat_an_old_batch(TaskWorld& world) {
   }
 }
 
+// A server's only subscriber has a queue, so the coordinator sends it no live copies. A panel
+// subscribes there during a partition.
+void subscribe_while_cut_off(TaskWorld& world) {
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  MqttDevice logger(world, {.id = "logger", .filter = "home/#", .filter_qos = 1});
+  MqttDevice panel(world, {.id = "panel", .is_persistent = false, .filter = "home/#"});
+  sensor.report("home/door", 1, 1);
+  sensor.leave();
+  world.wait(seconds(3));
+  const std::uint32_t leader = world.leader_of("$MQTT_state");
+  sensor.server = &world.nodes()[leader];
+  logger.server = panel.server = &world.nodes()[(leader + 1) % 3];
+  logger.subscribe();
+  world.inject(
+      {FaultKind::partition, {panel.server->number()}, {}, 6'000'000 + draw(world, 2'000'000), 0});
+  keep_connected(world, {&logger}, milliseconds(4'500));
+  panel.subscribe();
+  sensor.publish_run({"home/bell", 2, 1, false}, 1);
+  sensor.leave();
+  world.eventually(seconds(15), "a subscriber misses a message and stays connected", [&] {
+    keep_connected(world, {&logger, &panel}, milliseconds(100));
+    return !panel.is_connected() || panel.values.contains("home/bell");
+  });
+  logger.disconnect();
+  panel.disconnect();
+}
+
+// A returning panel subscribes again, and the full store cannot queue the retained value.
+void list_behind_a_queue(TaskWorld& world) {
+  constexpr std::uint64_t queued = 50;
+  MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
+  MqttDevice panel(world, {.id = "panel",
+                           .filter = "home/#",
+                           .filter_qos = 1,
+                           .is_version_5 = true,
+                           .receive_maximum = 1,
+                           .subscribes_again = true});
+  panel.subscribe();
+  panel.leave();
+  world.wait(seconds(1));
+  sensor.publish_run({"home/door", 1, 1, true}, queued);
+  sensor.report("home/door", queued + 1, 0);
+  sensor.leave();
+  world.wait(seconds(3));
+  world.inject({FaultKind::full, {0, 1, 2}, {}, 10'000'000, 0});
+  world.wait(seconds(2));
+  panel.listen_for(queued);
+  panel.listen_until_silence();
+  require(panel.values["home/door"] == queued + 1, "a retained value overtakes an older one");
+  panel.disconnect();
+}
+
 }  // namespace
 
 std::vector<Task> mqtt_listing_tasks() {
@@ -245,6 +297,8 @@ std::vector<Task> mqtt_listing_tasks() {
       {.name = "features/mqtt_listing_election", .play = elect_during_a_listing, .nodes = {3}},
       {.name = "features/mqtt_outlasted", .play = outlast_a_server, .nodes = {3}},
       {.name = "features/mqtt_old_batch", .play = repeat_an_old_batch, .nodes = {3}},
+      {.name = "features/mqtt_cut_off_subscriber", .play = subscribe_while_cut_off, .nodes = {3}},
+      {.name = "features/mqtt_full_listing", .play = list_behind_a_queue, .nodes = {3}},
   };
   for (Task& task : tasks) {
     task.has_random_faults = false;

@@ -286,7 +286,8 @@ bool Feed::send_items(const RecordLoader* loader) {
 
 bool Feed::may_send_retained() const {
   const MqttOptions& options = log_.context.step.options->mqtt;
-  if (credit_ == 0 || fetches_.empty()) {
+  if (credit_ == 0 || fetches_.empty() ||
+      next_ < std::min(retained_waits_for_, session_.end_position())) {
     return false;
   }
   const std::uint64_t unfinished = session_.queue.size() - finished_items();
@@ -340,8 +341,9 @@ bool Feed::send_found(const RecordLoader* loader) {
     } else if (lookup == Lookup::not_loaded) {
       break;
     }
-    if (lookup == Lookup::found && log_.admits_publisher(message)) {
-      send_retained(message, current.request.subscription);
+    if (lookup == Lookup::found && log_.admits_publisher(message) &&
+        !send_retained(message, current.request.subscription)) {
+      break;
     }
     last = found.front();
   }
@@ -356,7 +358,7 @@ bool Feed::send_found(const RecordLoader* loader) {
   return lookup != Lookup::not_loaded;
 }
 
-void Feed::send_retained(StateMessage message, const StateSubscription& subscription) {
+bool Feed::send_retained(StateMessage message, const StateSubscription& subscription) {
   message.qos = std::min(message.qos, subscription.qos);
   const std::uint32_t identifier = subscription.identifier | log_.plain_mark();
   // At QoS 0 it must not overtake an older message of its topic.
@@ -369,7 +371,11 @@ void Feed::send_retained(StateMessage message, const StateSubscription& subscrip
       item.qos = message.qos;
       item.retain = true;
       log_.change(session_, Enqueued{item, {}});
-      return;
+      return true;
+    }
+    if (next_ < session_.end_position()) {
+      retained_waits_for_ = session_.end_position();
+      return false;
     }
     message.qos = 0;
   }
@@ -378,6 +384,7 @@ void Feed::send_retained(StateMessage message, const StateSubscription& subscrip
     delivery.identifiers.push_back(identifier);
   }
   deliver(std::move(delivery));
+  return true;
 }
 
 void Feed::deliver(Deliver delivery) {

@@ -106,8 +106,14 @@ void Gateway::on_event(Event& event) {
     }
   } else if (std::holds_alternative<BatchEnded>(event.notice)) {
     context_.uplink.end_batch();
+    if (context_.is_degraded && asking_ == Asking::more) {
+      resync_new_listeners();
+    }
     set_asking(Asking::nothing);
   } else if (std::holds_alternative<Welcome>(event.notice)) {
+    if (context_.is_degraded) {
+      resync_new_listeners();  // before the replay, which may be older than their subscriptions
+    }
     if (asking_ != Asking::less) {  // otherwise the repeated batch narrows the new channel too
       told_wants_all_.reset();
       set_asking(Asking::nothing);
@@ -229,15 +235,29 @@ void Gateway::set_degraded(bool is_now) {
     }
     has_only_unregistered_ = context_.clients.size() == context_.unregistered;
     // The coordinator did not know that this gateway had subscribers, and has served the others.
-    if (context_.has_peers && (std::exchange(may_be_unregistered_, false) ||
-                               told_wants_all_ == false || has_only_unregistered_)) {
+    if (context_.has_peers &&
+        (std::exchange(may_be_unregistered_, false) || has_only_unregistered_)) {
       for (const auto& [number, link] : links_) {
         link->on_missed();
       }
+    } else {
+      resync_new_listeners();
     }
   }
   for (const auto& [number, link] : links_) {
     link->on_mode_changed();
+  }
+}
+
+// This gateway has answered their subscriptions itself, while the coordinator left out its copies.
+void Gateway::resync_new_listeners() {
+  if (!context_.has_peers || !context_.may_miss_next_live) {
+    return;
+  }
+  for (const auto& [number, link] : links_) {
+    if (link->is_listening()) {
+      link->on_missed();
+    }
   }
 }
 

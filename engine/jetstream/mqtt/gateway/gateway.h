@@ -38,6 +38,7 @@ class Gateway {
   void fire_timers();
   Instant batch_at() const;
   bool is_ready(PendingCommand& command);
+  void resync_new_listeners();
   void check_registration();
   void begin_batch();
   void set_asking(Asking asking);
