@@ -49,7 +49,7 @@ Scenario mqtt_scenario(std::uint64_t seed) {
     step.fault.us = 50'000 + below(3'000'000);
     step.fault.us += below(6) == 0 ? 9'000'000 : 0;
     // Others end between the start of the degraded mode and that time.
-    if (seed % 4 == 2 && below(2) == 0) {
+    if ((seed % 8 == 4 || seed % 8 == 6) && below(2) == 0) {
       step.fault.us = 3'000'000 + below(6'000'000);
     }
     step.fault.extra_us = step.fault.kind == FaultKind::slow ? 1'000 + below(200'000) : 0;

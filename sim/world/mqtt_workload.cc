@@ -24,6 +24,9 @@ bool fills_a_disk(const Scenario& scenario) {
   });
 }
 
+// Few live subscribers and no QoS 0, so that the coordinator sends some gateways nothing.
+bool is_sparse(const Scenario& scenario) { return scenario.seed % 8 == 6; }
+
 }  // namespace
 
 MqttWorkload::MqttWorkload(Stage& stage, Nodes& nodes)
@@ -75,7 +78,9 @@ void MqttWorkload::add_subscriber(const std::string& receiver, const MqttSetting
 void MqttWorkload::add_writers_and_watchers() {
   for (const std::string id : {"a", "b", "c"}) {
     add(Role::writer, {"writer-" + id, false});
-    add(Role::watcher, {"watcher-" + id, false, state_filter, 1});
+    if (!is_sparse(stage_.scenario)) {
+      add(Role::watcher, {"watcher-" + id, false, state_filter, 1});
+    }
   }
   add(Role::watcher,
       {.id = "watcher-kept", .filter = state_filter, .filter_qos = 1, .subscribes_again = true});
@@ -93,8 +98,8 @@ void MqttWorkload::add_writers_and_watchers() {
 // Most topics are written rarely, so that a wrong value is not soon replaced.
 void MqttWorkload::write_state(Actor& actor) {
   const std::uint64_t topic = random_.below(2) == 0 ? ticks_ / 50 : 0;
-  const MqttMessage message = convergence_.next_message(
-      "state/shared/" + number_text(topic), static_cast<std::uint32_t>(random_.below(2)));
+  const auto qos = static_cast<std::uint32_t>(is_sparse(stage_.scenario) ? 1 : random_.below(2));
+  const MqttMessage message = convergence_.next_message("state/shared/" + number_text(topic), qos);
   note(actor, " publishes ", message);
   actor.client.publish(message);
   ++stage_.result.operations;
