@@ -175,8 +175,10 @@ class Kubelet:
                               for name in (service, f"{endpoint.get('hostname', 'any')}.{service}")}
         if lines != self.known_hosts:
             self.known_hosts = lines
-            with open(self.hosts, "w", encoding="ascii") as file:  # in place: pods have it mounted
-                file.write("\n".join(sorted(lines)) + "\n")
+            # In place, because pods have it mounted. A lookup fails if it finds the file truncated.
+            with open(os.open(self.hosts, os.O_WRONLY | os.O_CREAT, 0o644), "wb") as file:
+                text = "\n".join(sorted(lines)) + "\n"
+                file.write(text.ljust(os.path.getsize(self.hosts), "\n").encode())
 
     # ---- for the story --------------------------------------------------------------------------
 
