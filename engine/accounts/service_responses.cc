@@ -286,8 +286,10 @@ bool ServiceResponses::on_response(const MessageSource& source, const PublishCom
   if (!is_taken && further.has_value()) {
     response.importer->responses(accounts_).forget(*further);
   }
-  // A pull outlasts its client's reconnection, and a consumer elsewhere goes on to serve it.
-  if (is_last || (!is_taken && response.answers_due == 0)) {
+  // A pull outlasts its client's reconnection, and a consumer elsewhere goes on to serve it. The
+  // consumer cannot watch a mapped inbox, so that pull ends here.
+  if (is_last || (!is_taken && (response.answers_due == 0 ||
+                                response.importer->mappings.concerns(response.reply())))) {
     forget(*key);
   }
   return is_taken;

@@ -264,17 +264,18 @@ void subscribe_while_cut_off(TaskWorld& world) {
 // A returning panel subscribes again, and the full store cannot queue the retained value.
 void list_behind_a_queue(TaskWorld& world) {
   constexpr std::uint64_t queued = 50;
+  const auto qos = static_cast<std::uint32_t>(1 + draw(world, 2));
   MqttDevice sensor(world, {.id = "sensor", .is_persistent = false});
   MqttDevice panel(world, {.id = "panel",
                            .filter = "home/#",
-                           .filter_qos = 1,
+                           .filter_qos = qos,
                            .is_version_5 = true,
-                           .receive_maximum = 1,
+                           .receive_maximum = one_in(world, 2) ? 1U : 20U,
                            .subscribes_again = true});
   panel.subscribe();
   panel.leave();
   world.wait(seconds(1));
-  sensor.publish_run({"home/door", 1, 1, true}, queued);
+  sensor.publish_run({"home/door", 1, qos, true}, queued);
   sensor.report("home/door", queued + 1, 0);
   sensor.leave();
   world.wait(seconds(3));

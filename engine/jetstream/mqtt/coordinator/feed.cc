@@ -287,7 +287,7 @@ bool Feed::send_items(const RecordLoader* loader) {
 bool Feed::may_send_retained() const {
   const MqttOptions& options = log_.context.step.options->mqtt;
   if (credit_ == 0 || fetches_.empty() ||
-      next_ < std::min(retained_waits_for_, session_.end_position())) {
+      session_.first_position < std::min(postponed_.position, session_.end_position())) {
     return false;
   }
   const std::uint64_t unfinished = session_.queue.size() - finished_items();
@@ -342,7 +342,7 @@ bool Feed::send_found(const RecordLoader* loader) {
       break;
     }
     if (lookup == Lookup::found && log_.admits_publisher(message) &&
-        !send_retained(message, current.request.subscription)) {
+        !send_retained(found.front(), message, current.request.subscription)) {
       break;
     }
     last = found.front();
@@ -358,7 +358,8 @@ bool Feed::send_found(const RecordLoader* loader) {
   return lookup != Lookup::not_loaded;
 }
 
-bool Feed::send_retained(StateMessage message, const StateSubscription& subscription) {
+bool Feed::send_retained(std::uint64_t sequence, StateMessage message,
+                         const StateSubscription& subscription) {
   message.qos = std::min(message.qos, subscription.qos);
   const std::uint32_t identifier = subscription.identifier | log_.plain_mark();
   // At QoS 0 it must not overtake an older message of its topic.
@@ -373,8 +374,8 @@ bool Feed::send_retained(StateMessage message, const StateSubscription& subscrip
       log_.change(session_, Enqueued{item, {}});
       return true;
     }
-    if (next_ < session_.end_position()) {
-      retained_waits_for_ = session_.end_position();
+    if (!session_.queue.empty() && postponed_.sequence != sequence) {
+      postponed_ = {sequence, session_.end_position()};
       return false;
     }
     message.qos = 0;

@@ -58,6 +58,11 @@ class Feed {
     std::uint64_t next = 0;
     SlimDeque<std::uint64_t> found;
   };
+  // A retained message that waits for the items below `position`. Later ones are not older values.
+  struct Postponed {
+    std::uint64_t sequence = 0;
+    std::uint64_t position = 0;
+  };
   enum class Lookup : std::uint8_t { found, expired, gone, not_loaded };
 
   Lookup look_up(std::uint64_t sequence, const RecordLoader* loader, StateMessage& message) const;
@@ -80,8 +85,9 @@ class Feed {
   // No value: the fetch is finished.
   void report_progress(const Fetch& current, std::optional<std::uint64_t> next);
   void search();
-  // False if the queue has no capacity for it, and has to be sent first.
-  bool send_retained(StateMessage message, const StateSubscription& subscription);
+  // False if the queue has no capacity for it, and has to be finished first.
+  bool send_retained(std::uint64_t sequence, StateMessage message,
+                     const StateSubscription& subscription);
   void deliver(Deliver delivery);
 
   StateLog& log_;
@@ -91,8 +97,8 @@ class Feed {
   std::uint32_t in_flight_ = 0;  // unfinished items below next_
   // The highest position that the client itself has acknowledged. It has read all that came before.
   std::uint64_t acknowledged_ = 0;
-  std::uint64_t after_pubrel_ = 0;        // the first position sent after the oldest item's PUBREL
-  std::uint64_t retained_waits_for_ = 0;  // the items below this position go first
+  std::uint64_t after_pubrel_ = 0;  // the first position sent after the oldest item's PUBREL
+  Postponed postponed_;
   std::uint16_t window_ = 0;
   bool is_held_ = false;
   bool began_with_connection_ = false;

@@ -255,7 +255,7 @@ void Gateway::resync_new_listeners() {
     return;
   }
   for (const auto& [number, link] : links_) {
-    if (link->is_listening()) {
+    if (!link->uses_only_queue()) {
       link->on_missed();
     }
   }
@@ -264,11 +264,14 @@ void Gateway::resync_new_listeners() {
 // The coordinator sends no live copies here once the last connection that it knows has left,
 // although others may await their adoption.
 void Gateway::check_registration() {
-  if (context_.unregistered == 0 || context_.is_degraded || !context_.has_peers) {
+  if (context_.unregistered == 0 || !context_.has_peers) {
     return;
   }
   const bool is_unknown = context_.clients.size() == context_.unregistered;
-  if (!std::exchange(has_only_unregistered_, is_unknown) && is_unknown) {
+  if (context_.is_degraded) {
+    // The batch that ends the outage may register a connection.
+    may_be_unregistered_ = may_be_unregistered_ || is_unknown;
+  } else if (!std::exchange(has_only_unregistered_, is_unknown) && is_unknown) {
     for (const auto& [number, link] : links_) {
       link->on_missed();
     }

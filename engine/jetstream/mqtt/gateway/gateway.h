@@ -55,7 +55,7 @@ class Gateway {
   SortedMap<ConnectionNumber, std::unique_ptr<Link>> links_;
   ConnectionNumber links_made_ = 0;
   bool may_degrade_ = true;
-  // A Missed came during an outage: the coordinator may have ended all registered connections.
+  // At some time of this outage, the coordinator may have known no connection of this gateway.
   bool may_be_unregistered_ = false;
   bool has_only_unregistered_ = false;  // and they were told
   std::optional<bool> told_wants_all_;  // the last Listen on this channel

@@ -71,7 +71,7 @@ class Link final : public mqtt::SessionLink {
   LinkCommands& commands() { return commands_; }
   std::uint64_t last_ordered_serial() const { return last_ordered_serial_; }
   bool take_direct_publishes() { return std::exchange(has_published_directly_, false); }
-  bool is_listening() const { return subscriptions_.is_listening(); }
+  bool uses_only_queue() const { return is_persistent_ && !subscriptions_.is_listening(); }
   // Live events are lost: a clean subscriber must start again.
   void on_missed();
   void refresh_retained(Refresh scope) {

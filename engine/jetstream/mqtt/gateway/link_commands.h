@@ -42,6 +42,7 @@ class LinkCommands {
 
   // submit() holds commands back until the coordinator knows the connection.
   void hold() { held_ = std::make_unique<std::deque<PendingCommand>>(); }
+  bool is_holding() const { return held_ != nullptr; }
   void release_held();
   void drop_held();
 

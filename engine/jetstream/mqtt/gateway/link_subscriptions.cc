@@ -85,6 +85,10 @@ bool LinkSubscriptions::refresh_retained(Refresh scope) {
     return false;
   }
   for (const StateSubscription& subscription : client_->retained_subscriptions()) {
+    if (commands_.is_holding() && fetches_.has(subscription.filter) &&
+        !fetches_.has_corrections()) {
+      continue;  // that fetch has not begun
+    }
     if (scope == Refresh::unordered) {
       correct_unordered(subscription);
     } else if (scope == Refresh::all || subscription.qos == 0) {

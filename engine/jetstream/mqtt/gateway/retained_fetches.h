@@ -15,6 +15,7 @@ class RetainedFetches {
   const SlimDeque<FetchRetained>& unfinished() const { return fetches_; }
   bool is_full() const;
   bool has(std::string_view filter) const;
+  bool has_corrections() const { return !corrected_.empty(); }
   const FetchRetained& add(const StateSubscription& subscription);
   // A fetch that delivers only these topics.
   const FetchRetained& add_correction(const StateSubscription& subscription,
