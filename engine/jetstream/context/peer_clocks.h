@@ -31,9 +31,12 @@ class PeerClocks {
   // look like a slow wall clock.
   void on_report(MemberId member, ClockReading reading, Instant now) {
     erase_if(peers_, [now](const auto& each) { return !each.second.is_recent(now); });
+    const WallTime expected = read(member, now).value_or(reading.wall);
     Peer& peer = peers_[member];
     if (peer.is_connected && peer.reading.differs_from(reading)) {
       on_jump({now, peer.reading.at(reading.now)});
+    } else if (!peer.is_connected && reading.wall - expected > skew_max) {
+      on_jump({now, expected});
     }
     const Duration drift{(now - peer.heard_at).nanoseconds / 1000};
     const Instant arrival =
@@ -77,7 +80,6 @@ class PeerClocks {
 
   // The readings of those that are far from this server's clock, in ascending order.
   std::vector<WallTime> read_differing(ClockReading own) const {
-    constexpr Duration skew_max = seconds(10);
     std::vector<WallTime> readings;
     for (const auto& peer : peers_) {
       const WallTime wall = read(peer.first, own.now).value_or(own.wall);
@@ -90,13 +92,22 @@ class PeerClocks {
         readings.push_back(former.at(own.now));
       }
     }
+    // A stream may have had no leader that could log the jump.
+    for (const ClockReading& replaced : replaced_) {
+      if (own.now < replaced.now + jump_retention && replaced.differs_from(own, skew_max)) {
+        readings.push_back(replaced.at(own.now));
+      }
+    }
     std::ranges::sort(readings);
     return readings;
   }
 
  private:
+  static constexpr Duration skew_max = seconds(10);
   // Long enough for the elections that follow a failure.
   static constexpr Duration retention = seconds(60);
+  // The write that logs a jump can hang for minutes before it fails, and a quorum can be as late.
+  static constexpr Duration jump_retention = seconds(600);
 
   struct Peer {
     ClockReading reading;
@@ -104,12 +115,11 @@ class PeerClocks {
     Instant heard_at;
     bool is_connected = false;
 
-    bool is_recent(Instant now) const { return now < heard_at + retention; }
+    bool is_recent(Instant now) const { return now < heard_at + jump_retention; }
   };
 
-  // The write that logs a jump can hang for minutes before it fails.
   void forget_old_jumps(Instant now) {
-    std::erase_if(replaced_, [now](ClockReading each) { return now >= each.now + seconds(600); });
+    std::erase_if(replaced_, [now](ClockReading each) { return now >= each.now + jump_retention; });
   }
   static void add_if_new(std::vector<ClockReading>& clocks, ClockReading clock) {
     constexpr std::size_t clocks_max = 16;

@@ -379,13 +379,16 @@ void limit_and_discard_new(Scenario& scenario) {
   scenario.knobs.mqtt_discards_new = 1;
 }
 
-// The servers notice the outage at a publish, or only when a leader logs the jump.
+// The servers notice a storage outage at a publish, or only when a leader logs the jump.
 void correct_clocks_in_an_outage(TaskWorld& world,
                                  const std::map<std::uint32_t, std::int64_t>& errors) {
+  const FaultKind kind = one_in(world, 2) ? FaultKind::outage : FaultKind::partition;
   for (const Node& node : world.nodes()) {
-    world.inject({FaultKind::outage, {node.number()}, {}, 9'000'000 + draw(world, 3'000'000), 0});
+    world.inject({kind, {node.number()}, {}, 9'000'000 + draw(world, 3'000'000), 0});
   }
-  if (one_in(world, 2)) {
+  if (kind == FaultKind::partition) {
+    world.wait(seconds(3));  // until no server leads
+  } else if (one_in(world, 2)) {
     world.ask("A.x", "unstored");
   }
   for (const auto& [node, error] : errors) {
