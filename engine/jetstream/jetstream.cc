@@ -205,6 +205,7 @@ void JetStream::end_round() {
   transfers_.end_round();
   context_.has_queued_requests = !own_.empty() || !requests_.empty();
   streams_.release_idle_ids();
+  streams_.follow_links();
   if (std::exchange(wants_checkpoints_, false)) {
     with_logs([](auto& logs) { logs.request_checkpoints(); });
   }

@@ -393,8 +393,9 @@ bool ConsumerHost::on_timer() {
     inactivity_.postpone(now() + held_requests_within);
   }
   const bool has_letters = !consumer_->leaving().empty() || consumer_->deferred().copies() > 0;
-  // No client can reach a consumer whose account has lost JetStream.
-  const bool is_kept = has_client() || has_letters || !home_.streams().is_enabled;
+  // No client can reach a consumer whose account has lost JetStream, or whose leader was away.
+  const bool is_kept = has_client() || has_letters || !home_.streams().is_enabled ||
+                       home_.replies().may_be_deposed();
   const bool is_used = config().inactive_threshold <= Duration() ||
                        !inactivity_.has_expired(*consumer_, now(), is_kept);
   pump();
@@ -509,6 +510,13 @@ void ConsumerHost::pump() {
     due = now() + milliseconds(20);
   }
   wake_at(due);
+}
+
+// An idle consumer must log its lost deliveries too, or a crash of this leader would hide them.
+void ConsumerHost::on_links_changed() {
+  if (link_.has_carried_any()) {
+    wake_at(now());
+  }
 }
 
 bool ConsumerHost::repeat_lost_deliveries(std::uint64_t count_max) {

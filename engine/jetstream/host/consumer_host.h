@@ -72,6 +72,7 @@ class ConsumerHost {
   // Around a leader change that clients are not to notice.
   void on_pause() { push_.send_heartbeat_early(); }
   void on_resume();
+  void on_links_changed();
   // A client's acks and pull requests may be waiting on their way here.
   void postpone_deadlines(Duration by);
   void take_pulls(std::vector<WaitingPull>& taken);

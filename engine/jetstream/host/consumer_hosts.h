@@ -53,6 +53,7 @@ class ConsumerHosts {
   void end_serving() { for_each(&ConsumerHost::end_serving); }
   void on_pause() { for_each(&ConsumerHost::on_pause); }
   void on_resume() { for_each(&ConsumerHost::on_resume); }
+  void on_links_changed() { for_each(&ConsumerHost::on_links_changed); }
   void hand_over() { for_each(&ConsumerHost::hand_over); }
   // Removes the waiting pull requests without answering them.
   std::vector<WaitingPull> take_pulls();

@@ -9,6 +9,7 @@
 #include "engine/base/text_number.h"
 #include "engine/jetstream/context/ack_scope.h"
 #include "engine/jetstream/host/stream_label.h"
+#include "engine/links/peer_links.h"
 
 namespace rubus {
 
@@ -375,6 +376,18 @@ void StreamTable::release_idle_ids() {
       if (!home->state().is_loading()) {
         home->release_idle_ids();
       }
+    }
+  }
+}
+
+void StreamTable::follow_links() {
+  const std::uint64_t changes = context_.accounts.links().changes();
+  if (std::exchange(seen_link_changes_, changes) == changes) {
+    return;
+  }
+  for (const auto& [number, host] : all_) {
+    if (host->leads() && !host->is_ended()) {
+      host->consumers().on_links_changed();
     }
   }
 }

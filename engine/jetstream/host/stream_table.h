@@ -164,6 +164,7 @@ class StreamTable {
   void write_touched();
   void write_progress();
   void release_idle_ids();
+  void follow_links();
   // Before the inputs. The wall clock has gained `jump` on monotonic time since the last step.
   void follow_clock(Duration jump);
 
@@ -192,6 +193,7 @@ class StreamTable {
   std::vector<std::function<void()>> removal_actions_;
   std::uint32_t made_ = 0;
   Instant next_id_sweep_;
+  std::uint64_t seen_link_changes_ = 0;
 };
 
 }  // namespace rubus

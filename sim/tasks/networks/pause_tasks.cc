@@ -273,6 +273,33 @@ void copy_a_queue_during_a_pause(TaskWorld& world) {
   world.end_faults();
 }
 
+// The leader pauses beyond the inactive threshold of a consumer whose worker keeps polling.
+void poll_during_a_pause(TaskWorld& world) {
+  world.create_stream("S");
+  world.api("CONSUMER.CREATE.S.C", R"({"stream_name":"S","config":{"durable_name":"C",)"
+                                   R"("ack_policy":"explicit","inactive_threshold":10000000000}})");
+  const std::uint32_t leader = world.leader_of("S");
+  LoadConnection worker(world.stage(), world.nodes()[(leader + 1) % 3], "worker", "worker");
+  LoadConnection watcher(world.stage(), world.nodes()[leader], "watcher",
+                         "$JS.EVENT.ADVISORY.CONSUMER.DELETED.>");
+  const std::int64_t pause_us = 12'000'000 + draw(world, 90'000'000);
+  for (std::int64_t second = 0; second < 10 + pause_us / 1'000'000; ++second) {
+    if (second == 2) {
+      world.inject({FaultKind::freeze, {leader}, {}, pause_us, 0});
+      // Its timers fire before it hears of its successor.
+      world.inject({FaultKind::partition, {leader}, {}, pause_us + 300'000, 0});
+    }
+    worker.publish("$JS.API.CONSUMER.MSG.NEXT.S.C", "worker", R"({"batch":1,"no_wait":true})");
+    worker.flush();
+    world.wait(seconds(1));
+    count_messages(worker);
+  }
+  require(count_messages(watcher) == 0, "a consumer in use is announced as deleted");
+  watcher.close();
+  require(number_in(world.api("CONSUMER.LIST.S"), "total") == 1, "a consumer in use is deleted");
+  worker.close();
+}
+
 }  // namespace
 
 std::vector<Task> pause_tasks() {
@@ -283,6 +310,7 @@ std::vector<Task> pause_tasks() {
       {.name = "outages/feed", .play = feed_a_stream_during_a_pause, .nodes = {3}},
       {.name = "outages/observer", .play = observe_during_a_pause, .nodes = {3}},
       {.name = "outages/workers", .play = pull_during_a_pause, .nodes = {3}},
+      {.name = "outages/polling", .play = poll_during_a_pause, .nodes = {3}},
       {.name = "outages/queue_copy", .play = copy_a_queue_during_a_pause, .nodes = {3}},
       {.name = "outages/mirror_direct", .play = read_a_mirror_during_a_pause, .nodes = {3}},
   };

@@ -51,6 +51,40 @@ void acknowledge_all_across_a_lost_route(TaskWorld& world) {
   sender.close();
 }
 
+// The lost delivery has used up the only pull, and the leader crashes after the route's return.
+void crash_after_a_lost_delivery(TaskWorld& world) {
+  const std::string next = "$JS.API.CONSUMER.MSG.NEXT.S.C";
+  world.create_stream("S");
+  world.api("CONSUMER.CREATE.S.C",
+            R"({"stream_name":"S","config":{"durable_name":"C","ack_policy":"all"}})");
+  const std::uint32_t leader = world.leader_of("S");
+  LoadConnection sender(world.stage(), world.nodes()[leader], "sender", "unused");
+  LoadConnection worker(world.stage(), world.nodes()[(leader + 1) % 3], "worker", "worker");
+  worker.publish(next, "worker", "1");
+  worker.flush();
+  world.wait(seconds(1));
+  world.inject({FaultKind::partition, {(leader + 1) % 3}, {}, 8'000'000, 0});
+  for (const char* const payload : {"first", "second"}) {
+    sender.publish("S.a", {}, payload);
+  }
+  sender.flush();
+  world.wait(seconds(12));
+  sender.close();
+  world.inject({FaultKind::crash, {leader}, {}, 3'000'000, 0});
+  world.wait(seconds(5));
+  worker.publish(next, "worker", "1");
+  worker.flush();
+  world.wait(seconds(1));
+  std::vector<std::string> received;
+  worker.read([&received](const Frame& frame) {
+    if (!frame.reply.empty()) {
+      received.emplace_back(frame.payload());
+    }
+  });
+  require(!received.empty() && received.front() == "first", "a worker skips a lost delivery");
+  worker.close();
+}
+
 // Only the server that carried the deliveries counts, and only if it has kept running.
 void repeat_nothing_after_a_restart(TaskWorld& world) {
   world.create_stream("S");
@@ -82,6 +116,10 @@ void repeat_nothing_after_a_restart(TaskWorld& world) {
 std::vector<Task> cumulative_ack_tasks() {
   return {{.name = "outages/cumulative_acks",
            .play = acknowledge_all_across_a_lost_route,
+           .nodes = {3},
+           .has_random_faults = false},
+          {.name = "outages/cumulative_crash",
+           .play = crash_after_a_lost_delivery,
            .nodes = {3},
            .has_random_faults = false},
           {.name = "outages/cumulative_restart",

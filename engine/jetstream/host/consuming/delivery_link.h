@@ -18,6 +18,7 @@ struct MatchResult;
 class DeliveryLink {
  public:
   void on_delivered(const MatchResult& subscribers, std::uint64_t sequence);
+  bool has_carried_any() const { return last_sequence_ != 0; }
   // Once that server is back on another link, queues the pending deliveries again, in stream order.
   // True if `count_max` of them were not all.
   bool repeat_lost(const PeerLinks& links, const Consumer& consumer, AckHandler& acks,
