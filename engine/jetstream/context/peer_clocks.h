@@ -78,12 +78,14 @@ class PeerClocks {
                : std::optional(found->second.reading.wall + (now - found->second.sent_at));
   }
 
-  // The readings of those that are far from this server's clock, in ascending order.
-  std::vector<WallTime> read_differing(ClockReading own) const {
+  // The readings of those that are far from this server's clock, in ascending order. A clock that
+  // was replaced, or has long been silent, counts only if it can have written `last_stamp`.
+  std::vector<WallTime> read_differing(ClockReading own, WallTime last_stamp) const {
     std::vector<WallTime> readings;
-    for (const auto& peer : peers_) {
-      const WallTime wall = read(peer.first, own.now).value_or(own.wall);
-      if (own.differs_from({own.now, wall}, skew_max)) {
+    for (const auto& [member, peer] : peers_) {
+      const WallTime wall = read(member, own.now).value_or(own.wall);
+      if (own.differs_from({own.now, wall}, skew_max) &&
+          (own.now < peer.heard_at + retention || last_stamp < peer.reading.wall + skew_max)) {
         readings.push_back(wall);
       }
     }
@@ -94,7 +96,8 @@ class PeerClocks {
     }
     // A stream may have had no leader that could log the jump.
     for (const ClockReading& replaced : replaced_) {
-      if (own.now < replaced.now + jump_retention && replaced.differs_from(own, skew_max)) {
+      if (own.now < replaced.now + jump_retention && replaced.differs_from(own, skew_max) &&
+          last_stamp < replaced.wall + clock_step_min) {
         readings.push_back(replaced.at(own.now));
       }
     }

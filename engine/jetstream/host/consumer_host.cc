@@ -389,15 +389,15 @@ bool ConsumerHost::on_timer() {
     was_paused_ = false;
     home_.advisories().consumer_pause(*consumer_);
   }
-  if (may_have_unseen_client()) {
+  const bool may_be_deposed = home_.replies().may_be_deposed();  // clients may be at a successor
+  if (may_be_deposed || may_have_unseen_client()) {
     inactivity_.postpone(now() + held_requests_within);
   }
   const bool has_letters = !consumer_->leaving().empty() || consumer_->deferred().copies() > 0;
-  // No client can reach a consumer whose account has lost JetStream, or whose leader was away.
-  const bool is_kept = has_client() || has_letters || !home_.streams().is_enabled ||
-                       home_.replies().may_be_deposed();
+  // No client can reach a consumer whose account has lost JetStream.
+  const bool is_kept = has_client() || has_letters || !home_.streams().is_enabled;
   const bool is_used = config().inactive_threshold <= Duration() ||
-                       !inactivity_.has_expired(*consumer_, now(), is_kept);
+                       !inactivity_.has_expired(*consumer_, now(), is_kept) || may_be_deposed;
   pump();
   return is_used;
 }

@@ -36,8 +36,9 @@ void StreamExpiry::on_leading() {
   PackReader times(note.identity);
   const ExpiryLag logged{
       {static_cast<std::int64_t>(note.sequence)}, {times.signed_number()}, {times.signed_number()}};
-  clock_.inherit(stream_, logged, context_.peer_clocks.read_differing({step_.now, step_.wall}),
-                 step_.wall, step_.now);
+  const std::vector<WallTime> peers = context_.peer_clocks.read_differing(
+      {step_.now, step_.wall}, std::max(stream_.last_time(), logged.from));
+  clock_.inherit(stream_, logged, peers, step_.wall, step_.now);
 }
 
 void StreamExpiry::log_lag() {

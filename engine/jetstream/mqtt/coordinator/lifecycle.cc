@@ -26,8 +26,6 @@ Lifecycle::Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels
       router_(router),
       channels_(channels),
       inherited_wills_(log.table.fired_wills().size()) {
-  std::vector<WallTime> clocks = log_.context.peer_clocks.read_differing(clock_);
-  clocks.insert(std::ranges::lower_bound(clocks, clock_.wall), clock_.wall);
   for (const auto& [number, session] : log_.table.sessions()) {
     if (session->is_connected()) {
       session->sent = std::min(session->end_position(), session->send_limit);
@@ -36,6 +34,8 @@ Lifecycle::Lifecycle(StateLog& log, Feeds& feeds, Router& router, const Channels
       // A restored session can have any time.
       const std::uint64_t time = std::min(session->disconnected_at, std::uint64_t{1} << 42U);
       const WallTime stamp = WallTime() + milliseconds(static_cast<std::int64_t>(time));
+      std::vector<WallTime> clocks = log_.context.peer_clocks.read_differing(clock_, stamp);
+      clocks.insert(std::ranges::lower_bound(clocks, clock_.wall), clock_.wall);
       const auto slowest = std::ranges::lower_bound(clocks, stamp - stale_clocks_differ_by);
       if (slowest != clocks.end()) {
         session->offline_since = clock_.now - std::max(*slowest - stamp, Duration());
