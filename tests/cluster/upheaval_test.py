@@ -298,6 +298,9 @@ class Upheaval(StreamCase):
         client = nodes[0].connect()
         self.wait_all_whole(client)
         states = [self.read_state(client, node) for node in nodes]
+        # A request whose client has given up can still commit, after the first server was read.
+        if states[0] != states[-1] and self.read_state(client, nodes[0]) != states[0]:
+            states = [self.read_state(client, node) for node in nodes]
         problems = list(self.trouble)
         self.compare(states, problems)
         self.judge(states[0][0], acked, batcher, remover, problems)

@@ -84,7 +84,13 @@ def server_that_takes_no_replicas_serves_sessions(t):
         except AssertionError as refusal:
             return "exclude tag set" in str(refusal)
         return False
+
+    def metadata(node):
+        (groups,) = node.server.get_json("/raftz").values()
+        return groups["_meta_"]
     sp.wait_until(is_tag_known, "the tag in the metadata")
+    committed = max(metadata(node)["committed"] for node in t.broker.nodes)
+    sp.wait_until(lambda: metadata(tagged)["applied"] >= committed, "the tag at its own server")
     t.persistent(node=tagged).subscribe(t / "a").disconnect()
     t.connect(node=first).publish(t / "a", "kept")
     t.resume(node=tagged).receives("kept")
