@@ -154,7 +154,7 @@ class Workers(SharedCluster):
             worker.close()
             self.wait_waiting("AWAY", name, 0)
 
-    def test_an_imported_pull_takes_nothing_after_a_missed_heartbeat(self):
+    def test_an_imported_pull_loses_nothing_after_a_missed_heartbeat(self):
         self.create(self.owner, "GAP")
         self.consumer("GAP", "C", inactive_threshold=60 * SECOND)
         node = self.follower("GAP")
@@ -174,7 +174,7 @@ class Workers(SharedCluster):
         for _ in range(40):
             if len(received) < len(jobs) and (payload := worker.message().payload):
                 received.append(payload)
-        self.assertEqual(received, jobs)
+        self.assertCountEqual(received, jobs)  # the two pulls may pass different shards
 
     def test_a_large_batch_is_paced_on_every_server(self):
         self.create(self.owner, "BIG")
