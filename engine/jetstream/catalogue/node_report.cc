@@ -38,6 +38,10 @@ std::string node_report_frame(const NodeReport& report) {
     if (report.clock.has_value()) {
       writer.signed_number(report.clock->now.nanoseconds);
       writer.signed_number(report.clock->wall.nanoseconds);
+      for (const ReplacedClock& each : report.replaced_clocks) {
+        writer.signed_number(each.wall.nanoseconds);
+        writer.signed_number(each.age.nanoseconds);
+      }
     }
   }
   return frame;
@@ -75,6 +79,9 @@ std::optional<NodeReport> read_node_report(std::string_view frame) {
       return std::clamp<std::int64_t>(reader.signed_number(), 0, std::int64_t{1} << 62U);
     };
     report.clock = ClockReading{{time()}, {time()}};
+    while (!reader.rest().empty() && report.replaced_clocks.size() < PeerClocks::clocks_max) {
+      report.replaced_clocks.push_back({{time()}, {time()}});
+    }
   }
   return reader.is_done() ? std::optional(std::move(report)) : std::nullopt;
 }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/sorted.h"
 #include "engine/jetstream/context/account_streams.h"
@@ -30,8 +31,9 @@ struct NodeReport {
   bool offers_streams = false;  // from its time as a standalone server
   bool is_stopping = false;     // or impaired: it gets leaders and replicas last
   bool is_receiver_removed = false;
-  std::uint64_t peers = 0;            // that the sender is connected to; 0: not reported
-  std::optional<ClockReading> clock;  // only with `peers`
+  std::uint64_t peers = 0;                     // that the sender is connected to; 0: not reported
+  std::optional<ClockReading> clock;           // only with `peers`
+  std::vector<ReplacedClock> replaced_clocks;  // only with `clock`
   SortedMap<std::string, AccountUsage> accounts;  // only an answer counts consumers
   // Only in an answer:
   std::uint64_t leaders = 0;  // of streams with several replicas

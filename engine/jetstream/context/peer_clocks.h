@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "engine/base/sorted.h"
@@ -25,11 +26,20 @@ struct ClockReading {
   }
 };
 
+// A clock that a jump has replaced: what it read last, and how long ago.
+struct ReplacedClock {
+  WallTime wall;
+  Duration age;
+};
+
 class PeerClocks {
  public:
+  static constexpr std::size_t clocks_max = 16;
+
   // The report with the shortest delay relates the two monotonic clocks, so a late one does not
   // look like a slow wall clock.
-  void on_report(MemberId member, ClockReading reading, Instant now) {
+  void on_report(MemberId member, ClockReading reading, std::span<const ReplacedClock> replaced,
+                 Instant now) {
     erase_if(peers_, [now](const auto& each) { return !each.second.is_recent(now); });
     const WallTime expected = read(member, now).value_or(reading.wall);
     Peer& peer = peers_[member];
@@ -42,6 +52,9 @@ class PeerClocks {
     const Instant arrival =
         peer.sent_at + std::max(reading.now - peer.reading.now, Duration()) + drift;
     peer = {reading, peer.is_connected ? std::min(now, arrival) : now, now, true};
+    for (const ReplacedClock& each : replaced) {
+      on_jump({peer.sent_at - std::min(each.age, jump_retention), each.wall});
+    }
   }
   void on_left(MemberId member) {
     if (const auto found = peers_.find(member); found != peers_.end()) {
@@ -52,7 +65,25 @@ class PeerClocks {
   // `replaced` is what this server's clock or a peer's would read without the jump.
   void on_jump(ClockReading replaced) {
     forget_old_jumps(replaced.now);
-    add_if_new(replaced_, replaced);
+    // Peers report the same jump back. Of two equal clocks, the later one can have written more.
+    const auto known = std::ranges::find_if(replaced_, [replaced](ClockReading each) {
+      return each.wall == replaced.wall || !each.differs_from(replaced);
+    });
+    if (known == replaced_.end()) {
+      add_if_new(replaced_, replaced);
+    } else if (known->wall < replaced.wall) {
+      *known = replaced;
+    }
+  }
+  // For peers, which may have been down during the jumps.
+  std::vector<ReplacedClock> replaced_clocks(Instant now) const {
+    std::vector<ReplacedClock> clocks;
+    for (const ClockReading& each : replaced_) {
+      if (now < each.now + jump_retention) {
+        clocks.push_back({each.wall, now - each.now});
+      }
+    }
+    return clocks;
   }
   // A storage outage keeps leaders from logging a jump, so the clocks from before count as peers.
   void on_store_closed(ClockReading own) {
@@ -125,7 +156,6 @@ class PeerClocks {
     std::erase_if(replaced_, [now](ClockReading each) { return now >= each.now + jump_retention; });
   }
   static void add_if_new(std::vector<ClockReading>& clocks, ClockReading clock) {
-    constexpr std::size_t clocks_max = 16;
     const auto differs = [clock](ClockReading each) { return each.differs_from(clock); };
     if (clocks.size() < clocks_max && std::ranges::all_of(clocks, differs)) {
       clocks.push_back(clock);

@@ -111,6 +111,7 @@ void ReportExchange::update(bool offers_streams) {
     if (context_.step.now >= peer.repeat_at || has_jumped ||
         (frame != peer.sent && !differs_only_in_statistics(frame, peer.sent, report, streams_))) {
       report.clock = clock_;
+      report.replaced_clocks = context_.peer_clocks.replaced_clocks(context_.step.now);
       send_node_frame(links_, context_.step.pool, member, node_report_frame(report));
       peer.sent = std::move(frame);
       peer.repeat_at = context_.step.now + repeat_interval;
@@ -171,7 +172,8 @@ bool ReportExchange::on_report(MemberId from, std::string_view frame) {
     answer(from, *report);
   }
   if (report->clock.has_value()) {
-    context_.peer_clocks.on_report(from, *report->clock, context_.step.now);
+    context_.peer_clocks.on_report(from, *report->clock, report->replaced_clocks,
+                                   context_.step.now);
   }
   NodeReport& known = peers_[from].report;
   if (report->answer == 0 || !report->wants_streams) {

@@ -398,6 +398,18 @@ void correct_clocks_in_an_outage(TaskWorld& world,
   world.wait(seconds(30));
 }
 
+// A majority is down and returns with the right time. Only the first server has seen a jump.
+void correct_clocks_in_a_reboot(TaskWorld& world,
+                                const std::map<std::uint32_t, std::int64_t>& errors) {
+  world.inject({FaultKind::power_off, {1}, {}, 8'000'000, 0});
+  world.inject({FaultKind::power_off, {2}, {}, 12'000'000, 0});
+  world.wait(seconds(3));
+  for (const auto& [node, error] : errors) {
+    world.inject({FaultKind::clock, {node}, {}, error, 0});
+  }
+  world.wait(seconds(30));
+}
+
 // Some servers boot about a day behind, and NTP corrects them one by one while leaders change.
 // Messages and a session from that time last as long as they should (ADR 167).
 void boot_with_stale_clocks(TaskWorld& world) {
@@ -420,6 +432,8 @@ void boot_with_stale_clocks(TaskWorld& world) {
   world.wait(seconds(1));
   if (one_in(world, 3)) {
     correct_clocks_in_an_outage(world, std::exchange(errors, {}));
+  } else if (world.nodes().size() == 3 && one_in(world, 2)) {
+    correct_clocks_in_a_reboot(world, std::exchange(errors, {}));
   }
   for (const auto& [node, error] : errors) {
     crash_any(world);
