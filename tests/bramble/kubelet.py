@@ -15,7 +15,7 @@ import time
 
 from plane import Plane, chart, is_leaving, is_ready, sp
 from pod_runner import PodRunner
-from pods import Network, Pod, install
+from pods import Network, Pod, install, write_hosts
 
 TICK_S, PULSE_S = 0.25, 10
 NODES = ("pi-1", "pi-2", "pi-3")
@@ -175,10 +175,7 @@ class Kubelet:
                               for name in (service, f"{endpoint.get('hostname', 'any')}.{service}")}
         if lines != self.known_hosts:
             self.known_hosts = lines
-            # In place, because pods have it mounted. A lookup fails if it finds the file truncated.
-            with open(os.open(self.hosts, os.O_WRONLY | os.O_CREAT, 0o644), "wb") as file:
-                text = "\n".join(sorted(lines)) + "\n"
-                file.write(text.ljust(os.path.getsize(self.hosts), "\n").encode())
+            write_hosts(self.hosts, sorted(lines))
 
     # ---- for the story --------------------------------------------------------------------------
 

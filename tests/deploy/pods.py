@@ -49,6 +49,13 @@ def server_argument():
     return os.path.abspath(known.server)
 
 
+def write_hosts(path, lines):
+    """In place, because pods have the file mounted. A lookup fails if it finds it truncated."""
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o644), "wb") as file:
+        text = "\n".join(lines) + "\n"
+        file.write(text.ljust(os.path.getsize(path), "\n").encode())
+
+
 def install(program, path):
     """Links the program to the path, or copies it to another file system."""
     with contextlib.suppress(FileNotFoundError):
@@ -331,8 +338,7 @@ class Pods:
             if kind == "Service":
                 for pod in self.servers:
                     lines += [f"{pod.address} {service}", f"{pod.address} {pod.name}.{service}"]
-        with open(self.hosts, "w", encoding="ascii") as file:
-            file.write("\n".join(lines) + "\n")
+        write_hosts(self.hosts, lines)
 
     def wait_ready(self):
         """Seconds until all servers were ready."""
