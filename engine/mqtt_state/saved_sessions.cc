@@ -16,9 +16,22 @@ struct SavedEnd {
   std::uint64_t records = 0;  // before this one
   static auto fields(auto& v) { return std::tie(v.records); }
 };
-using SavedRecord = std::variant<SavedEnd, SavedSession, Subscribe, Enqueued>;
+// Positions give the packet ids. A client drops a message with the id of an unfinished exchange.
+struct SavedExchanges {
+  SavedSession session;
+  std::uint64_t first_position = 0;
+  static auto fields(auto& v) { return std::tie(v.session, v.first_position); }
+};
+// Follows the queue of such a session. Items below this position may have reached the client.
+struct SavedSent {
+  std::uint64_t position = 0;
+  static auto fields(auto& v) { return std::tie(v.position); }
+};
+using SavedRecord =
+    std::variant<SavedEnd, SavedSession, Subscribe, Enqueued, SavedExchanges, SavedSent>;
 
 constexpr std::size_t saved_text_max = 65'535;  // of any MQTT string
+constexpr std::uint64_t saved_position_max = std::uint64_t{1} << 60U;
 
 bool is_saved_identifier(std::uint32_t identifier) { return identifier < (1U << 28U); }
 
@@ -30,15 +43,22 @@ bool is_restorable(const StateSubscription& subscription) {
 
 bool is_restorable(const Enqueued& queued) {
   const QueueItem& item = queued.item;
-  return item.qos <= 2 && item.stage == Stage::queued && is_saved_identifier(item.identifier) &&
+  return item.qos <= 2 && item.stage <= Stage::finished && is_saved_identifier(item.identifier) &&
          std::ranges::all_of(queued.more_identifiers, [](std::uint32_t each) {
            return each != 0 && is_saved_identifier(each);
          });
 }
 
+bool receives_at_qos_2(const Session& session) {
+  return std::ranges::any_of(session.subscriptions,
+                             [](const auto& each) { return each.second->subscription.qos == 2; }) ||
+         std::any_of(session.queue.begin(), session.queue.end(),
+                     [](const QueueItem& each) { return each.qos == 2; });
+}
+
 }  // namespace
 
-std::string save_sessions(const SessionTable& table) {
+std::string save_sessions(const SessionTable& table, bool keeps_exchanges) {
   std::string bytes;
   std::uint64_t records = 0;
   const auto put = [&](const SavedRecord& record) {
@@ -49,17 +69,22 @@ std::string save_sessions(const SessionTable& table) {
     if (!session->is_persistent) {
       continue;
     }
-    put(SavedSession{session->client_id, session->expiry});
+    const SavedSession saved{session->client_id, session->expiry};
+    const bool has_exchanges = keeps_exchanges && receives_at_qos_2(*session);
+    put(has_exchanges ? SavedRecord(SavedExchanges{saved, session->first_position}) : saved);
     for (const auto& [filter, entry] : session->subscriptions) {
       put(Subscribe{entry->subscription});
     }
     std::uint64_t position = session->first_position;
     for (QueueItem item : session->queue) {
       item.identifier &= ~plain_copy_flag;  // a backup can be restored at any feature level
-      if (item.stage == Stage::queued) {    // the client has confirmed the others
+      if (has_exchanges || item.stage == Stage::queued) {  // the client has confirmed the others
         put(Enqueued{item, session->more_identifiers_at(position)});
       }
       ++position;
+    }
+    if (has_exchanges && session->sent > session->first_position && !session->queue.empty()) {
+      put(SavedSent{std::min(session->sent, position)});
     }
   }
   if (records > 0) {
@@ -93,22 +118,46 @@ bool SessionLoader::load_record(SessionTable& table, const HasMessage& has_messa
   if (!decoder_.next(record)) {
     return false;
   }
-  if (const auto* const session = std::get_if<SavedSession>(&record)) {
+  const auto create = [&](const SavedSession& saved, std::uint64_t first_position) {
     session_ = table.unused_number();
-    return !session->client_id.empty() && session->client_id.size() <= saved_text_max &&
-           apply(SessionCreated{session_, session->client_id, true, 0}) &&
-           apply(SessionChanged{session_,
-                                SessionDisconnected{now_milliseconds_, session->expiry, 0}});
+    has_exchanges_ = std::holds_alternative<SavedExchanges>(record);
+    return !saved.client_id.empty() && saved.client_id.size() <= saved_text_max &&
+           first_position <= saved_position_max &&
+           apply(SessionCreated{session_, saved.client_id, true, first_position}) &&
+           apply(SessionChanged{session_, SessionDisconnected{now_milliseconds_, saved.expiry, 0}});
+  };
+  if (const auto* const saved = std::get_if<SavedSession>(&record)) {
+    return create(*saved, 0);
+  }
+  if (const auto* const saved = std::get_if<SavedExchanges>(&record)) {
+    return create(saved->session, saved->first_position);
+  }
+  if (const auto* const end = std::get_if<SavedEnd>(&record)) {
+    is_complete_ = end->records == records_ && decoder_.is_done();
+    return is_complete_;
+  }
+  const Session* const session = table.find(session_);
+  if (session == nullptr) {
+    return false;
   }
   if (const auto* const subscribe = std::get_if<Subscribe>(&record)) {
     return is_restorable(subscribe->subscription) && apply(SessionChanged{session_, *subscribe});
   }
-  if (const auto* const queued = std::get_if<Enqueued>(&record)) {
-    return is_restorable(*queued) &&
-           (!has_message(queued->item.sequence) || apply(SessionChanged{session_, *queued}));
+  if (const auto* const saved = std::get_if<SavedSent>(&record)) {
+    const std::uint64_t sent = std::min(saved->position, session->end_position());
+    return sent == 0 ||
+           (apply(SessionChanged{session_,
+                                 SessionDisconnected{now_milliseconds_, session->expiry, sent}}) &&
+            apply(SessionChanged{session_, SendLimitRaised{sent}}));
   }
-  is_complete_ = std::get<SavedEnd>(record).records == records_ && decoder_.is_done();
-  return is_complete_;
+  auto& queued = std::get<Enqueued>(record);
+  if (!is_restorable(queued)) {
+    return false;
+  }
+  queued.item.stage = has_message(queued.item.sequence) ? queued.item.stage : Stage::finished;
+  // A finished item only keeps the later ones in their positions.
+  return (queued.item.stage == Stage::finished && (!has_exchanges_ || session->queue.empty())) ||
+         apply(SessionChanged{session_, queued});
 }
 
 }  // namespace rubus::mqtt_state

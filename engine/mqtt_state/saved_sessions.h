@@ -1,5 +1,5 @@
 // The persistent sessions of a SessionTable, as a backup stores them (ADR 93): their subscriptions
-// and queues, without connections, wills or QoS 2 exchanges.
+// and queues, without connections, wills or their clients' unfinished publishes.
 #pragma once
 
 #include <functional>
@@ -8,8 +8,9 @@
 
 namespace rubus::mqtt_state {
 
-// Empty if the table has no persistent session.
-std::string save_sessions(const SessionTable& table);
+// Empty if the table has no persistent session. With `keeps_exchanges`, a session that receives at
+// QoS 2 keeps its packet ids and the stages of its deliveries. Release 0.2.0 cannot load that.
+std::string save_sessions(const SessionTable& table, bool keeps_exchanges);
 
 // Adds saved sessions to a table, piece by piece. The input is untrusted and must outlive this.
 class SessionLoader {
@@ -20,7 +21,7 @@ class SessionLoader {
   SessionLoader(std::string_view saved, std::uint64_t now_milliseconds)
       : decoder_(saved), now_milliseconds_(now_milliseconds) {}
 
-  // Returns the changes that it has applied. It leaves out queue items without a message.
+  // Returns the changes that it has applied. Queue items without a message are finished.
   std::string load_piece(SessionTable& table, const HasMessage& has_message);
   bool is_complete() const { return is_complete_; }
   bool has_failed() const { return has_failed_; }
@@ -30,7 +31,8 @@ class SessionLoader {
 
   Decoder decoder_;
   const std::uint64_t now_milliseconds_;
-  SessionNumber session_ = 0;  // that the next records belong to
+  SessionNumber session_ = 0;   // that the next records belong to
+  bool has_exchanges_ = false;  // that session
   std::uint64_t records_ = 0;
   bool is_complete_ = false;
   bool has_failed_ = false;

@@ -24,10 +24,13 @@ bool load_saved_sessions(std::string_view saved, mqtt_state::SessionTable& table
 void run_target(std::string_view input) {
   mqtt_state::SessionTable table(1);
   load_saved_sessions(input, table);
-  const std::string saved = mqtt_state::save_sessions(table);
-  mqtt_state::SessionTable copy(3);
-  law(saved.empty() || (load_saved_sessions(saved, copy) && copy.snapshot() == table.snapshot()),
-      "saved sessions restore the table");
+  for (const bool keeps_exchanges : {false, true}) {
+    const std::string saved = mqtt_state::save_sessions(table, keeps_exchanges);
+    mqtt_state::SessionTable copy(3);
+    law(saved.empty() || (load_saved_sessions(saved, copy) &&
+                          mqtt_state::save_sessions(copy, keeps_exchanges) == saved),
+        "saved sessions restore the table");
+  }
 }
 
 }  // namespace rubus::fuzz

@@ -8,9 +8,11 @@
 
 namespace rubus {
 
-std::string saved_mqtt_sessions(const StreamHost& host) {
+std::string saved_mqtt_sessions(const JetStreamContext& context, const StreamHost& host) {
   const mqtt_state::SessionTable* const table = host.state().find_mqtt_sessions();
-  return table == nullptr ? std::string() : mqtt_state::save_sessions(*table);
+  // Below that level, a server of an earlier release may have to restore the archive.
+  const bool keeps_exchanges = feature_level(context) >= feature::dated_mqtt;
+  return table == nullptr ? std::string() : mqtt_state::save_sessions(*table, keeps_exchanges);
 }
 
 MqttSessionRestore::MqttSessionRestore() = default;

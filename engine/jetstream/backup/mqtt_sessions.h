@@ -15,7 +15,7 @@ class SessionLoader;
 }
 
 // Empty for other streams.
-std::string saved_mqtt_sessions(const StreamHost& host);
+std::string saved_mqtt_sessions(const JetStreamContext& context, const StreamHost& host);
 
 // Runs after the messages are stored and before the stream serves, when its coordinator would
 // delete the queued messages that no session refers to.

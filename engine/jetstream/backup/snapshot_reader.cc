@@ -28,9 +28,10 @@ std::deque<archive::SavedConsumer> save_consumers(const StreamHost& host) {
   return saved;
 }
 
-std::string attachment_of(const StreamHost& host, bool includes_consumers) {
+std::string attachment_of(const JetStreamContext& context, const StreamHost& host,
+                          bool includes_consumers) {
   if (host.stream().config().name == mqtt_state::state_stream_name) {
-    return saved_mqtt_sessions(host);
+    return saved_mqtt_sessions(context, host);
   }
   std::string copies;
   for (const auto& [name, consumer] : host.consumers()) {
@@ -79,7 +80,7 @@ SnapshotReader::SnapshotReader(JetStreamContext& context, StreamHost& host, bool
   for (const archive::SavedConsumer& consumer : consumers_) {
     consumer_bytes_ += consumer.memory_bytes();
   }
-  writer_.attach(attachment_of(host, includes_consumers));
+  writer_.attach(attachment_of(context, host, includes_consumers));
   reads_->next = host.stream().messages().first();
   host.pin_messages();
 }
