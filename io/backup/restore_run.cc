@@ -7,6 +7,7 @@
 #include <map>
 
 #include "engine/mqtt_state/protocol.h"
+#include "engine/stream/stream_config_rules.h"
 #include "io/backup/archive_check.h"
 #include "io/backup/backup_error.h"
 #include "io/backup/origin_holds.h"
@@ -331,10 +332,11 @@ class RestoreRun {
 
   // A restored copy would advance its position by reading from the origin that is being replaced,
   // and then skip messages of the restored origin. A copy that is being replaced would acknowledge
-  // the messages of a restored queue.
+  // the messages of a restored queue. A subject may have moved to another stream since the backup.
   void remove_linked_streams() {
-    std::set<std::string> origins;  // of the streams that are restored earlier
-    std::set<std::string> queues;   // among those streams
+    std::set<std::string> origins;      // of the streams that are restored earlier
+    std::set<std::string> queues;       // among those streams
+    std::vector<std::string> subjects;  // of those streams
     for (const SavedStream& stream : streams_) {
       const auto found = archived_.find(stream.name);
       if (found == archived_.end()) {
@@ -342,7 +344,8 @@ class RestoreRun {
       }
       if (exists(stream.name) &&
           (origins.contains(stream.name) || copies_any(stream.name, queues) ||
-           is_unused_copy(stream.name)) &&
+           is_unused_copy(stream.name) ||
+           subjects_collide(listed(stream.name).subjects, subjects)) &&
           client_.is_reachable()) {
         try {
           prepare_replacement(stream).remove();
@@ -352,6 +355,7 @@ class RestoreRun {
       }
       const StreamLinks& links = found->second.links;
       origins.insert(links.origins.begin(), links.origins.end());
+      subjects.insert(subjects.end(), links.subjects.begin(), links.subjects.end());
       if (links.removes_consumed) {
         queues.insert(stream.name);
       }

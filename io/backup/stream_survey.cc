@@ -20,7 +20,8 @@ ListedStream listed_stream(const boost::json::object& info) {
   const StreamLinks links = links_of_config(config);
   return {links.name,       number_of(config, "num_replicas"),
           links.mirrored(), number_of(object_of(info, "state"), "last_seq"),
-          links.origins,    links.removes_consumed};
+          links.origins,    links.removes_consumed,
+          links.subjects};
 }
 
 StreamsByName request_stream_list(BackupClient& client) {

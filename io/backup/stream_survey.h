@@ -18,6 +18,7 @@ struct ListedStream {
   std::uint64_t last_sequence = 0;
   std::vector<std::string> origins;
   bool removes_consumed = false;
+  std::vector<std::string> subjects;
   bool is_offline = false;  // only its name is known
 };
 

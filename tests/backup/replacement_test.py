@@ -39,6 +39,20 @@ class Replacements(GenerationsCase):
         self.must(self.client, "CONSUMER.DELETE.O.rubus-restore-D")
         self.wait_for("O", messages=0, consumer_count=1)
 
+    def test_streams_that_have_exchanged_subjects_are_replaced(self):
+        self.start()
+        self.add_stream(self.client, "A", subjects=["A.>", "p"])
+        self.add_stream(self.client, "B", subjects=["B.>", "q"])
+        self.put(self.client, "p")
+        self.run_tool("backup", self.server)
+        for name, subjects in (("A", ["A.>"]), ("B", ["B.>", "p"]), ("A", ["A.>", "q"])):
+            config = self.wait_for(name)["config"]
+            self.must(self.client, f"STREAM.UPDATE.{name}", config | {"subjects": subjects})
+        self.put(self.client, "p")
+        self.run_tool("restore", self.server, "--overwrite")
+        self.assertEqual(self.wait_for("A", messages=1)["config"]["subjects"], ["A.>", "p"])
+        self.assertEqual(self.wait_for("B", messages=0)["config"]["subjects"], ["B.>", "q"])
+
     def test_a_consumer_far_beyond_the_end_is_restored(self):
         self.start()
         self.add_stream(self.client, "S")
