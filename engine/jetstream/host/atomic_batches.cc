@@ -12,6 +12,7 @@ namespace rubus {
 namespace {
 
 constexpr std::size_t id_size_max = 64;
+constexpr std::size_t displaced_max = 64;
 
 std::size_t cost_of(const BatchMember& member) {
   return sizeof(BatchMember) + member.subject.size() + member.body.size();
@@ -79,10 +80,25 @@ std::optional<ApiError> AtomicBatches::admit(const PublishHeaders& headers, std:
 std::optional<ApiError> AtomicBatches::add(const MessageView& message,
                                            const PublishHeaders& headers) {
   const std::uint64_t sequence = parse_unsigned(headers.batch_sequence).value_or(0);
+  if (const auto displaced = std::ranges::find(displaced_, headers.batch_id);
+      displaced != displaced_.end()) {
+    if (sequence == 1 || !headers.batch_commit.empty()) {
+      displaced_.erase(displaced);
+    }
+    if (sequence != 1) {
+      return api_errors::atomic_too_many;
+    }
+  }
   auto found = batches_.find(headers.batch_id);
   if (std::optional<ApiError> error =
           admit(headers, sequence, message.subject.size() + message.body.size())) {
     if (found != batches_.end()) {
+      if (error == api_errors::atomic_too_many && headers.batch_commit.empty()) {
+        if (displaced_.size() == displaced_max) {
+          displaced_.erase(displaced_.begin());
+        }
+        displaced_.push_back(found->first);
+      }
       drop(found, abandonment_reason(*error));
     } else if (sequence == 1 && error->error_code == api_errors::atomic_incomplete.error_code) {
       advisories_.batch_abandoned(headers.batch_id, "incomplete");
@@ -167,6 +183,7 @@ void AtomicBatches::let_go(const Batch& batch) {
 }
 
 void AtomicBatches::clear() {
+  displaced_ = std::vector<std::string>();
   for (const auto& [id, batch] : std::exchange(batches_, {})) {
     let_go(*batch);
   }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/sorted.h"
 #include "engine/base/time.h"
@@ -65,6 +66,8 @@ class AtomicBatches {
   const StreamConfig& config_;
   const StreamAdvisories advisories_;
   Batches batches_;  // by id
+  // The latest batches that had to yield to others. Most clients read only the commit's answer.
+  std::vector<std::string> displaced_;
 };
 
 // Replaces the increments of a batch with the totals that the stream is to store.

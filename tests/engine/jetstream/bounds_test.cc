@@ -120,13 +120,18 @@ TEST(Bounds, members_of_unfinished_batches_are_counted_with_their_subjects) {
   const int publisher = connect(stage);
   const std::string subject = "S." + std::string(3000, 'x');
   std::string answer;
+  std::string id;
   for (int batch = 0; batch < 40 && !has(answer, "err_code"); ++batch) {
+    id = "b" + std::to_string(batch);
     for (int number = 1; number <= 1000 && !has(answer, "err_code"); ++number) {
-      answer =
-          stage.shard.send(publisher, member(subject, "b" + std::to_string(batch), number, "", ""));
+      answer = stage.shard.send(publisher, member(subject, id, number, "", ""));
     }
   }
   EXPECT_TRUE(has(answer, R"("code":429,"err_code":10210)")) << "each fits alone: " << answer;
+  // A client that reads no answer in between learns the same from its commit.
+  stage.shard.send(publisher, member(subject, id, 999, "", ""));
+  answer = stage.shard.send(publisher, member(subject, id, 1000, "Nats-Batch-Commit: 1\r\n", ""));
+  EXPECT_TRUE(has(answer, R"("code":429,"err_code":10210)")) << answer;
 }
 
 TEST(Bounds, a_batch_that_exceeds_the_memory_for_batches_alone_is_too_large) {
