@@ -82,10 +82,6 @@ bool has_conditions(const PublishHeaders& headers) {
            headers.expected_last_subject_sequence_subject.empty());
 }
 
-std::uint64_t cost_of(const Counter& counter) {
-  return 112 + counter.value.size() + counter.sources.size();
-}
-
 }  // namespace
 
 Counter Counter::of(const MessageView& message) {
@@ -137,7 +133,8 @@ Counter CounterTable::current(const MessageTable& messages, std::string_view sub
 }
 
 void CounterTable::put(std::uint64_t sequence, Counter counter) {
-  bytes_ += cost_of(counter);
+  counter.value.shrink_to_fit();  // the JSON reader grows it by doubling
+  bytes_ += counter.memory_bytes();
   counters_.emplace(sequence, std::move(counter));
 }
 
@@ -146,7 +143,7 @@ bool CounterTable::erase(std::uint64_t sequence) {
   if (found == counters_.end()) {
     return unloaded_.erase(sequence) > 0;
   }
-  bytes_ -= cost_of(found->second);
+  bytes_ -= found->second.memory_bytes();
   counters_.erase(found);
   return true;
 }

@@ -21,6 +21,8 @@ namespace rubus {
 
 struct Counter {
   static Counter of(const MessageView& message);
+  // In the table, with the two copies of a checkpoint.
+  std::uint64_t memory_bytes() const { return 112 + 3 * (value.size() + sources.size()); }
 
   std::string value = "0";  // empty: the message is unreadable
   std::string sources;      // Nats-Counter-Sources: the last value of each sourced counter

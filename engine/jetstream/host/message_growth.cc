@@ -31,6 +31,33 @@ bool is_tombstone(const MessageView& message) {
          message.payload().empty();
 }
 
+// The last occurrence of a schedule, or its cancellation, frees the schedule's subject and row.
+// Refusing it would keep jobs that have filled the budget from ever running.
+bool replaces_schedule(const MessageView& message, bool has_subject, const Stream& stream,
+                       bool is_in_memory) {
+  constexpr std::size_t schedule_row_bytes = 48;
+  const PublishHeaders headers = read_publish_headers(message.headers());
+  const StreamSubject* const schedule = headers.schedule_next == "purge"
+                                            ? stream.messages().subjects().find(headers.scheduler)
+                                            : nullptr;
+  return schedule != nullptr &&
+         (has_subject || message.subject.size() <= headers.scheduler.size() + schedule_row_bytes) &&
+         (!is_in_memory || stream.size_of(message) <= stream.messages().at(schedule->last).size);
+}
+
+// What the new total adds to the table of counters, apart from a few digits.
+std::uint64_t counter_growth(const MessageView& message, const Stream& stream) {
+  constexpr std::size_t usual_size = 256;
+  constexpr std::uint64_t variation = 64;
+  if (!stream.config().allow_counters || message.body.size() <= usual_size) {
+    return 0;
+  }
+  const std::uint64_t before =
+      stream.counters().current(stream.messages(), message.subject).memory_bytes();
+  const std::uint64_t after = Counter::of(message).memory_bytes();
+  return after > before + variation ? after - before : 0;
+}
+
 // Whether the message costs no more than a row of the index, after what it replaces has gone.
 bool is_upkeep(const MessageView& message, const StreamSubject* subject, const Stream& stream,
                bool is_in_memory) {
@@ -44,6 +71,10 @@ bool is_upkeep(const MessageView& message, const StreamSubject* subject, const S
                                       ? header_value(message.headers(), "Nats-Rollup")
                                       : std::string_view();
   if (equals_ignoring_case(rollup, "all") && size <= stream.bytes()) {
+    return true;
+  }
+  if (config.allow_schedules && message.header_size > 0 &&
+      replaces_schedule(message, subject != nullptr, stream, is_in_memory)) {
     return true;
   }
   const auto fits_place_of = [&](std::uint64_t sequence) {
@@ -117,12 +148,13 @@ bool reserve(JetStreamContext& context, const Stream& stream, const StreamLog& l
 MemoryClaim claim_of(const MessageView& message, const Stream& stream, const StreamLog& log) {
   constexpr std::uint64_t subject_overhead = 80;
   const StreamSubject* const subject = stream.messages().subjects().find(message.subject);
-  if (is_upkeep(message, subject, stream, log.is_in_memory())) {
+  const std::uint64_t counter_bytes = counter_growth(message, stream);
+  if (counter_bytes == 0 && is_upkeep(message, subject, stream, log.is_in_memory())) {
     return {Demand::upkeep};
   }
   // A restore counts as a small user: its stream may have taken all that the same budget allowed.
   return {Demand::growth, stream.config().is_restoring ? 0 : held_by(stream, log),
-          subject == nullptr ? subject_overhead + message.subject.size() : 0};
+          counter_bytes + (subject == nullptr ? subject_overhead + message.subject.size() : 0)};
 }
 
 bool reserve_for_message(JetStreamContext& context, const Stream& stream, const StreamLog& log,

@@ -9,7 +9,7 @@
 
 namespace rubus {
 
-// The claim's bytes are those of the subject, if the message adds one.
+// The claim's bytes are those of the subject, if the message adds one, and of a larger counter.
 MemoryClaim claim_of(const MessageView& message, const Stream& stream, const StreamLog& log);
 // Both charge the growth to every replica, or count a refusal and return false.
 bool reserve_for_message(JetStreamContext& context, const Stream& stream, const StreamLog& log,

@@ -37,6 +37,14 @@ class Budget : public testing::Test {
       shard.advance(milliseconds(5));
     }
   }
+  std::string answer_with_headers(const std::string& subject, const std::string& headers) {
+    const std::string block = "NATS/1.0\r\n" + headers + "\r\n\r\n";
+    const std::string size = std::to_string(block.size());
+    const std::string answer =
+        stage.send("HPUB " + subject + " inbox.a " + size + " " + size + "\r\n" + block + "\r\n");
+    shard.advance(milliseconds(1));
+    return answer;
+  }
   std::uint64_t varz(const std::string& key) {
     const std::string text = stage.document("/varz", "");
     const std::size_t at = text.find('"' + key + "\":", text.find("memory_budget"));
@@ -47,7 +55,7 @@ class Budget : public testing::Test {
                        [text](const LogLine& line) { return has(line.text, text); });
   }
 
-  StreamsStage stage{options()};
+  StreamsStage stage{options(), nullptr, {}, R"({"verbose":false,"headers":true})"};
   ShardHarness& shard = stage.shard;
 };
 
@@ -189,6 +197,47 @@ TEST_F(Budget, a_bucket_with_too_many_keys_refuses_new_keys_and_updates_old_ones
   EXPECT_FALSE(has(stage.answer(prefix + "0", "y"), "error"));
   shard.advance(seconds(1));  // the next census logs the warning
   EXPECT_TRUE(has_logged("cannot grow: stream '$G > K'"));
+}
+
+TEST_F(Budget, jobs_that_have_filled_the_budget_run) {
+  for (const std::string storage : {"file", "memory"}) {
+    const std::string due = storage == "file" ? "22:14:20Z" : "22:15:30Z";  // a minute from now
+    stage.add_stream("J", R"(,"allow_msg_schedules":true,"storage":")" + storage + '"');
+    const std::string prefix = "J." + std::string(3000, 'j');
+    const std::string schedule =
+        "Nats-Schedule: @at 2023-11-14T" + due + "\r\nNats-Schedule-Target: J.run";
+    int jobs = 0;
+    while (!has(answer_with_headers(prefix + std::to_string(jobs), schedule), "error")) {
+      ASSERT_LT(++jobs, 5000);
+    }
+    ASSERT_GT(jobs, 1000);
+    for (int second = 0; second < 70; ++second) {
+      shard.advance(seconds(1));
+    }
+    const std::string info =
+        stage.answer("$JS.API.STREAM.INFO.J", R"({"subjects_filter":"J.run"})");
+    EXPECT_TRUE(has(info, "\"J.run\":" + std::to_string(jobs))) << storage << ": " << info;
+    stage.answer("$JS.API.STREAM.DELETE.J", "");
+    shard.advance(seconds(2));
+  }
+}
+
+TEST_F(Budget, counters_that_grow_are_refused_and_small_increments_continue) {
+  stage.add_stream("C", R"(,"allow_msg_counter":true,"max_msgs_per_subject":1)");
+  constexpr std::size_t digits = 20'000;
+  constexpr std::size_t counters = 500;
+  for (std::size_t key = 0; key < counters; ++key) {
+    answer_with_headers("C." + std::to_string(key), "Nats-Incr: 1");
+  }
+  std::size_t grown = 0;
+  while (grown < counters && !has(answer_with_headers("C." + std::to_string(grown),
+                                                      "Nats-Incr: " + std::string(digits, '7')),
+                                  "error")) {
+    ++grown;
+  }
+  EXPECT_GT(grown, 100U);
+  EXPECT_LT(3 * grown * digits, budget * 3 / 4) << "a checkpoint copies the totals twice";
+  EXPECT_TRUE(has(answer_with_headers("C.0", "Nats-Incr: 1"), "779\""));
 }
 
 TEST_F(Budget, a_refused_stream_takes_a_publish_right_after_its_purge) {
