@@ -17,6 +17,9 @@ Scenario mqtt_scenario(std::uint64_t seed) {
   scenario.seed = seed;
   scenario.knobs.work_per_step = Knobs::varied_work;
   scenario.knobs.streams = scenario.knobs.mqtt = 1;
+  scenario.knobs.mqtt_mix = seed % 8 == 6   ? Knobs::sparse_mix
+                            : seed % 8 == 4 ? Knobs::drawn_mix
+                                            : 0;
   scenario.knobs.disk_us = 100 + below(seed % 7 == 0 ? 60'000 : 20'000);
   scenario.knobs.peer_latency_us = 100 + below(5'000);
   scenario.knobs.peer_ping_ms = below(2) == 0 ? 1000 : 300;
@@ -49,7 +52,7 @@ Scenario mqtt_scenario(std::uint64_t seed) {
     step.fault.us = 50'000 + below(3'000'000);
     step.fault.us += below(6) == 0 ? 9'000'000 : 0;
     // Others end between the start of the degraded mode and that time.
-    if ((seed % 8 == 4 || seed % 8 == 6) && below(2) == 0) {
+    if (scenario.knobs.mqtt_mix != 0 && below(2) == 0) {
       step.fault.us = 3'000'000 + below(6'000'000);
     }
     step.fault.extra_us = step.fault.kind == FaultKind::slow ? 1'000 + below(200'000) : 0;

@@ -77,6 +77,9 @@ struct Knobs {
   std::int64_t zones = 0;        // N: node k has the tag zone:(k mod N), which is the unique_tag
   std::int64_t mqtt_queue = 0;   // max_queued_messages; 0: the default
   std::int64_t mqtt_discards_new = 0;
+  static constexpr std::int64_t sparse_mix = 1;  // few live subscribers and no QoS 0
+  static constexpr std::int64_t drawn_mix = 2;   // the seed chooses clients, servers and pace
+  std::int64_t mqtt_mix = 0;                     // 0: all clients
   // Where slices end. 0: the default; varied_work: each process draws a tiny, small or usual value.
   std::int64_t work_per_step = 0;
   static constexpr std::int64_t varied_work = -1;
@@ -141,6 +144,7 @@ inline constexpr auto knob_names = std::to_array<KnobName>({
     {"zones", &Knobs::zones},
     {"mqtt_queue", &Knobs::mqtt_queue},
     {"mqtt_discards_new", &Knobs::mqtt_discards_new},
+    {"mqtt_mix", &Knobs::mqtt_mix},
     {"work_per_step", &Knobs::work_per_step},
     {"metered", &Knobs::metered},
     {"readings", &Knobs::readings},

@@ -24,15 +24,13 @@ bool fills_a_disk(const Scenario& scenario) {
   });
 }
 
-// Few live subscribers and no QoS 0, so that the coordinator sends some gateways nothing.
-bool is_sparse(const Scenario& scenario) { return scenario.seed % 8 == 6; }
-
 }  // namespace
 
 MqttWorkload::MqttWorkload(Stage& stage, Nodes& nodes)
     : stage_(stage),
       nodes_(nodes),
       random_(stage.scenario.seed, "mqtt clients"),
+      mix_(stage.scenario),
       response_timeout_(seconds(random_.below(2) == 0 ? 2 : 15)),
       ticks_per_reconnect_(random_.below(2) == 0 ? 200 : 2000),
       has_stream_(random_.below(2) == 0),
@@ -41,20 +39,17 @@ MqttWorkload::MqttWorkload(Stage& stage, Nodes& nodes)
   for (const ScenarioStep& step : stage.scenario.steps) {
     faults_end_ = std::max(faults_end_, stage.now + microseconds(step.at_us + step.fault.us));
   }
-  add(Role::publisher, {"pub-1"}).pattern = {"data/stored/one", 0, 1, false};
-  add(Role::publisher, {"pub-2"}).pattern = {"data/stored/two", 0, 2, false};
-  add(Role::publisher, {"pub-retained"}).pattern = {retained_topic, 0, 2, true};
-  add(Role::publisher, {"pub-clean", false}).pattern = {"data/clean room", 0, 1, false};
-  add_subscriber("sub-1", {"sub-1", true, "data/#", 1}, {"data/", true, false, true});
-  add_subscriber("sub-2", {"sub-2", true, "data/#", 2}, {"data/"});
-  for (const char* id : {"member-a", "member-b"}) {
-    add_subscriber("group", {id, true, "$share/g/data/#", 2}, {"data/", true, true, false});
-  }
-  add(Role::observer, {"observer", false, "+/+"}).receiver = "observer";
+  add_publishers_and_subscribers();
   model_.add_receiver("observer", {"data/", false, true, false});
-  add(Role::device, {.id = "device",
-                     .is_persistent = random_.below(2) == 0,
-                     .will = {status_topic, device_offline, 1, true}});
+  if (mix_.has_client()) {
+    add_observer();
+  }
+  has_device_ = mix_.has_client();
+  if (has_device_) {
+    add(Role::device, {.id = "device",
+                       .is_persistent = random_.below(2) == 0,
+                       .will = {status_topic, device_offline, 1, true}});
+  }
   add_writers_and_watchers();
   if (has_stream_) {
     add_stream();
@@ -75,22 +70,61 @@ void MqttWorkload::add_subscriber(const std::string& receiver, const MqttSetting
   model_.add_receiver(receiver, guarantees);
 }
 
+void MqttWorkload::add_publishers_and_subscribers() {
+  const auto add_publisher = [this](const MqttSettings& settings, const MqttMessage& pattern) {
+    if (mix_.has_client()) {
+      add(Role::publisher, settings).pattern = pattern;
+    }
+  };
+  add_publisher({"pub-1"}, {"data/stored/one", 0, 1, false});
+  add_publisher({"pub-2"}, {"data/stored/two", 0, 2, false});
+  add_publisher({"pub-retained"}, {retained_topic, 0, 2, true});
+  add_publisher({"pub-clean", false}, {"data/clean room", 0, 1, false});
+  if (mix_.has_client()) {
+    add_subscriber("sub-1", {"sub-1", true, "data/#", 1}, {"data/", true, false, true});
+  }
+  if (mix_.has_client()) {
+    add_subscriber("sub-2", {"sub-2", true, "data/#", 2}, {"data/"});
+  }
+  for (const char* id : {"member-a", "member-b"}) {
+    if (mix_.has_client()) {
+      add_subscriber("group", {id, true, "$share/g/data/#", 2}, {"data/", true, true, false});
+    }
+  }
+}
+
+void MqttWorkload::add_observer() {
+  add(Role::observer, {"observer", false, "+/+"}).receiver = "observer";
+}
+
 void MqttWorkload::add_writers_and_watchers() {
   for (const std::string id : {"a", "b", "c"}) {
-    add(Role::writer, {"writer-" + id, false});
-    if (!is_sparse(stage_.scenario)) {
+    if (id == "a" || mix_.has_client()) {
+      add(Role::writer, {"writer-" + id, false});
+    }
+    if (mix_.has_live_watcher()) {
       add(Role::watcher, {"watcher-" + id, false, state_filter, 1});
     }
   }
-  add(Role::watcher,
-      {.id = "watcher-kept", .filter = state_filter, .filter_qos = 1, .subscribes_again = true});
-  // A degraded gateway admits these, perhaps as its first live subscribers.
+  if (mix_.has_client()) {
+    add(Role::watcher,
+        {.id = "watcher-kept", .filter = state_filter, .filter_qos = 1, .subscribes_again = true});
+  }
+  const auto add_late = [this](std::int64_t at_us, std::uint64_t node) {
+    Actor& late =
+        add(Role::watcher, {"watcher-late-" + number_text(actors_.size()), false, state_filter, 1});
+    late.connect_at = stage_.now + microseconds(at_us);
+    late.first_node = node;
+  };
   for (const ScenarioStep& step : stage_.scenario.steps) {
-    if (step.fault.us > late_watcher_us && step.fault.us < 9'000'000) {
-      Actor& late = add(Role::watcher,
-                        {"watcher-late-" + number_text(actors_.size()), false, state_filter, 1});
-      late.connect_at = stage_.now + microseconds(step.at_us + late_watcher_us);
-      late.first_node = step.fault.nodes.empty() ? 0 : step.fault.nodes.front();
+    // A degraded gateway admits these, perhaps as its first live subscribers.
+    if (step.fault.us > late_watcher_us && step.fault.us < 9'000'000 && mix_.has_client()) {
+      add_late(step.at_us + late_watcher_us, step.fault.nodes.empty() ? 0 : step.fault.nodes[0]);
+    }
+    for (std::uint64_t left = mix_.draw(3); left > 0; --left) {
+      const std::uint64_t delay = mix_.draw(static_cast<std::uint64_t>(step.fault.us) + 2'000'000);
+      add_late(step.at_us + static_cast<std::int64_t>(delay),
+               mix_.draw(stage_.scenario.nodes.size()));
     }
   }
 }
@@ -98,7 +132,7 @@ void MqttWorkload::add_writers_and_watchers() {
 // Most topics are written rarely, so that a wrong value is not soon replaced.
 void MqttWorkload::write_state(Actor& actor) {
   const std::uint64_t topic = random_.below(2) == 0 ? ticks_ / 50 : 0;
-  const auto qos = static_cast<std::uint32_t>(is_sparse(stage_.scenario) ? 1 : random_.below(2));
+  const std::uint32_t qos = mix_.writer_qos(random_);
   const MqttMessage message = convergence_.next_message("state/shared/" + number_text(topic), qos);
   note(actor, " publishes ", message);
   actor.client.publish(message);
@@ -209,11 +243,14 @@ std::string MqttWorkload::unfinished() const {
       return model_.first_missing(actor.receiver);
     }
   }
-  if (phase_ == Phase::reading && !(has_seen_retained_ && has_seen_device_online_)) {
-    return has_seen_retained_ ? "the connected device is not marked online"
-                              : "the retained message is lost";
+  if (phase_ != Phase::reading) {
+    return {};
   }
-  return phase_ == Phase::reading ? unconverged() : std::string();
+  if (!has_seen_retained_ && model_.last_acknowledged(retained_topic) != 0) {
+    return "the retained message is lost";
+  }
+  return has_device_ && !has_seen_device_online_ ? "the connected device is not marked online"
+                                                 : unconverged();
 }
 
 void MqttWorkload::begin_next_phase() {
@@ -221,9 +258,11 @@ void MqttWorkload::begin_next_phase() {
     phase_ = Phase::publishing;
     earliest_phase_end_ = std::max(faults_end_, stage_.now) + seconds(3);
     for (const std::string id : {"once-a", "once-b", "once-c"}) {
-      add(Role::never_returns, {.id = id,
-                                .is_persistent = random_.below(2) == 0,
-                                .will = model_.next_message("data/will/" + id, 2, false)});
+      if (mix_.has_client()) {
+        add(Role::never_returns, {.id = id,
+                                  .is_persistent = random_.below(2) == 0,
+                                  .will = model_.next_message("data/will/" + id, 2, false)});
+      }
     }
   } else if (phase_ == Phase::publishing) {
     phase_ = Phase::draining;
@@ -231,7 +270,8 @@ void MqttWorkload::begin_next_phase() {
   } else if (phase_ == Phase::draining) {
     phase_ = Phase::reading;
     earliest_phase_end_ = stage_.now + seconds(1);
-    disconnect(*std::ranges::find(actors_, Role::observer, &Actor::role), true);
+    const auto observer = std::ranges::find(actors_, Role::observer, &Actor::role);
+    observer == actors_.end() ? add_observer() : disconnect(*observer, true);
     add(Role::reader, {"reader", false, state_filter, 1});
     if (has_stream_) {
       read_stream(1);
@@ -276,7 +316,8 @@ void MqttWorkload::act(Actor& actor) {
     return;
   }
   if (is_active && actor.role == Role::publisher && client.is_connected() &&
-      random_.below(40) == 0) {
+      random_.below(
+          model_.last_acknowledged(actor.pattern.topic) == 0 ? 40 : 40 * mix_.slowness()) == 0) {
     const MqttMessage& pattern = actor.pattern;
     for (auto left = 1 + random_.below(3); left > 0 && client.in_flight() < publish_window;
          --left) {
@@ -287,7 +328,7 @@ void MqttWorkload::act(Actor& actor) {
     }
   }
   if (is_active && actor.role == Role::writer && client.is_connected() &&
-      client.in_flight() < publish_window && random_.below(20) == 0) {
+      client.in_flight() < publish_window && random_.below(20 * mix_.slowness()) == 0) {
     write_state(actor);
   }
   if (client.is_connected() && ticks_ % 100 == 0) {
@@ -300,7 +341,7 @@ void MqttWorkload::act(Actor& actor) {
 }
 
 void MqttWorkload::connect(Actor& actor) {
-  Node& node = nodes_[actor.first_node.value_or(random_.below(nodes_.size()))];
+  Node& node = nodes_[actor.first_node.value_or(mix_.server(random_))];
   if (stage_.now < actor.connect_at || !node.is_listening()) {
     return;
   }

@@ -17,6 +17,7 @@
 #include "sim/client/mqtt_client.h"
 #include "sim/model/mqtt_convergence.h"
 #include "sim/model/mqtt_model.h"
+#include "sim/world/mqtt_mix.h"
 #include "sim/world/requester.h"
 
 namespace rubus::sim {
@@ -54,6 +55,8 @@ class MqttWorkload : public PollingWorkload {
   Actor& add(Role role, MqttSettings settings);
   void add_subscriber(const std::string& receiver, const MqttSettings& settings,
                       const MqttModel::Guarantees& guarantees);
+  void add_publishers_and_subscribers();
+  void add_observer();
   void add_writers_and_watchers();
   void write_state(Actor& actor);
   std::string unconverged() const;
@@ -74,6 +77,7 @@ class MqttWorkload : public PollingWorkload {
   Stage& stage_;
   Nodes& nodes_;
   RandomStream random_;
+  MqttMix mix_;
   const Duration response_timeout_;
   const std::uint64_t ticks_per_reconnect_;
   const bool has_stream_;
@@ -85,6 +89,7 @@ class MqttWorkload : public PollingWorkload {
   Instant faults_end_;
   Instant earliest_phase_end_;
   std::uint64_t ticks_ = 0;
+  bool has_device_ = false;
   // Of the observer's current connection.
   std::uint64_t retained_floor_ = 0;
   bool has_seen_retained_ = false;
