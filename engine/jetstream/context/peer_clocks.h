@@ -75,14 +75,23 @@ class PeerClocks {
       *known = replaced;
     }
   }
-  // For peers, which may have been down during the jumps.
-  std::vector<ReplacedClock> replaced_clocks(Instant now) const {
+  // For peers, which may have been down during the jumps. The clock of a server that has left
+  // counts as replaced soon after its last report.
+  std::vector<ReplacedClock> replaced_clocks(ClockReading own) const {
     std::vector<ReplacedClock> clocks;
-    for (const ClockReading& each : replaced_) {
-      if (now < each.now + jump_retention) {
-        clocks.push_back({each.wall, now - each.now});
+    const auto add = [&clocks, own](ClockReading clock) {
+      if (own.now < clock.now + jump_retention && clocks.size() < clocks_max) {
+        clocks.push_back({clock.wall, own.now - clock.now});
+      }
+    };
+    for (const auto& [member, peer] : peers_) {
+      const ClockReading last{peer.sent_at, peer.reading.wall};
+      if (!peer.is_connected && own.differs_from(last, skew_max)) {
+        const Instant end = std::min(own.now, last.now + skew_max);
+        add({end, last.at(end)});
       }
     }
+    std::ranges::for_each(replaced_, add);
     return clocks;
   }
   // A storage outage keeps leaders from logging a jump, so the clocks from before count as peers.
@@ -157,8 +166,11 @@ class PeerClocks {
   }
   static void add_if_new(std::vector<ClockReading>& clocks, ClockReading clock) {
     const auto differs = [clock](ClockReading each) { return each.differs_from(clock); };
-    if (clocks.size() < clocks_max && std::ranges::all_of(clocks, differs)) {
+    if (std::ranges::all_of(clocks, differs)) {
       clocks.push_back(clock);
+    }
+    if (clocks.size() > clocks_max) {
+      clocks.erase(std::ranges::min_element(clocks, {}, &ClockReading::now));
     }
   }
 

@@ -111,7 +111,7 @@ void ReportExchange::update(bool offers_streams) {
     if (context_.step.now >= peer.repeat_at || has_jumped ||
         (frame != peer.sent && !differs_only_in_statistics(frame, peer.sent, report, streams_))) {
       report.clock = clock_;
-      report.replaced_clocks = context_.peer_clocks.replaced_clocks(context_.step.now);
+      report.replaced_clocks = context_.peer_clocks.replaced_clocks(clock_);
       send_node_frame(links_, context_.step.pool, member, node_report_frame(report));
       peer.sent = std::move(frame);
       peer.repeat_at = context_.step.now + repeat_interval;

@@ -38,9 +38,28 @@ TEST(PeerClocks, a_rebooted_server_learns_a_replaced_clock_and_its_age) {
   PeerClocks witness;
   witness.on_jump(stale_at(100));
   PeerClocks rebooted;  // its monotonic clock reads 395 s less
-  rebooted.on_report(MemberId{1}, right_at(400), witness.replaced_clocks(at(400)), at(5));
+  rebooted.on_report(MemberId{1}, right_at(400), witness.replaced_clocks(right_at(400)), at(5));
   EXPECT_EQ(rebooted.read_differing({at(15), right_at(410).wall}, stale), only_stale(410));
   EXPECT_TRUE(rebooted.read_differing({at(305), right_at(700).wall}, stale).empty());
+}
+
+TEST(PeerClocks, a_rebooted_server_learns_the_stale_clock_of_a_dead_one) {
+  PeerClocks witness;
+  witness.on_report(MemberId{3}, stale_at(100), {}, at(100));
+  EXPECT_TRUE(witness.replaced_clocks(right_at(101)).empty());
+  witness.on_left(MemberId{3});
+  PeerClocks rebooted;
+  rebooted.on_report(MemberId{1}, right_at(130), witness.replaced_clocks(right_at(130)), at(130));
+  EXPECT_EQ(rebooted.read_differing(right_at(131), stale_at(105).wall), only_stale(131));
+}
+
+TEST(PeerClocks, many_small_steps_hide_no_later_jump) {
+  PeerClocks clocks;
+  for (std::int64_t step = 0; step < 20; ++step) {
+    clocks.on_jump({at(step), stale_at(step).wall - seconds(3 * (20 - step))});
+  }
+  clocks.on_jump(stale_at(100));
+  EXPECT_EQ(clocks.read_differing(right_at(200), stale_at(90).wall), only_stale(200));
 }
 
 TEST(PeerClocks, late_reports_neither_multiply_nor_renew_a_replaced_clock) {
@@ -48,17 +67,17 @@ TEST(PeerClocks, late_reports_neither_multiply_nor_renew_a_replaced_clock) {
   PeerClocks second;
   first.on_jump(stale_at(100));
   for (std::int64_t now = 100; now < 700; now += 10) {
-    second.on_report(MemberId{1}, right_at(now), first.replaced_clocks(at(now)), at(now + 3));
-    first.on_report(MemberId{2}, right_at(now + 3), second.replaced_clocks(at(now + 3)),
+    second.on_report(MemberId{1}, right_at(now), first.replaced_clocks(right_at(now)), at(now + 3));
+    first.on_report(MemberId{2}, right_at(now + 3), second.replaced_clocks(right_at(now + 3)),
                     at(now + 6));
-    EXPECT_EQ(first.replaced_clocks(at(now + 6)).size(), 1U);
+    EXPECT_EQ(first.replaced_clocks(right_at(now + 6)).size(), 1U);
   }
-  EXPECT_TRUE(first.replaced_clocks(at(700)).empty());
+  EXPECT_TRUE(first.replaced_clocks(right_at(700)).empty());
   // The second server still has it for the 3 s of the delay.
-  first.on_report(MemberId{2}, right_at(702), second.replaced_clocks(at(702)), at(705));
-  second.on_report(MemberId{1}, right_at(705), first.replaced_clocks(at(705)), at(708));
-  EXPECT_TRUE(first.replaced_clocks(at(720)).empty());
-  EXPECT_TRUE(second.replaced_clocks(at(720)).empty());
+  first.on_report(MemberId{2}, right_at(702), second.replaced_clocks(right_at(702)), at(705));
+  second.on_report(MemberId{1}, right_at(705), first.replaced_clocks(right_at(705)), at(708));
+  EXPECT_TRUE(first.replaced_clocks(right_at(720)).empty());
+  EXPECT_TRUE(second.replaced_clocks(right_at(720)).empty());
 }
 
 }  // namespace
