@@ -7,6 +7,7 @@
 #include "engine/jetstream/backup/backup_errors.h"
 #include "engine/jetstream/host/sourcing/origin_protocol.h"
 #include "engine/mqtt_state/protocol.h"
+#include "engine/stream/stream_config_rules.h"
 #include "engine/text/go_text.h"
 #include "io/backup/archive_check.h"
 #include "io/backup/backup_error.h"
@@ -146,6 +147,18 @@ std::filesystem::path create_spare_folder(const std::filesystem::path& parent,
   return parent / (prefix + number_text(number));
 }
 
+// Those of a saved stream that other streams have now.
+std::vector<std::string> taken_subjects(BackupClient& client, const std::filesystem::path& folder) {
+  StreamLinks saved = links_of_config(object_of(read_saved_metadata(folder), "config"));
+  const std::vector<ListedStream> streams = list_account_streams(client);
+  std::erase_if(saved.subjects, [&](const std::string& subject) {
+    return std::ranges::none_of(streams, [&](const ListedStream& each) {
+      return each.name != saved.name && subjects_collide(each.subjects, {&subject, 1});
+    });
+  });
+  return saved.subjects;
+}
+
 }  // namespace
 
 boost::json::object restored_config(const boost::json::object& saved,
@@ -156,6 +169,15 @@ boost::json::object restored_config(const boost::json::object& saved,
   }
   if (settings.drops_placement) {
     config.erase("placement");
+  }
+  if (!settings.dropped_subjects.empty()) {
+    boost::json::array kept;
+    for (const std::string& subject : links_of_config(config).subjects) {
+      if (!std::ranges::contains(settings.dropped_subjects, subject)) {
+        kept.emplace_back(subject);
+      }
+    }
+    config["subjects"] = std::move(kept);
   }
   return config;
 }
@@ -215,18 +237,25 @@ void ReplacedStream::replace(const std::filesystem::path& folder, const SavedStr
     if (cause.find(api_errors::restored_without) != std::string::npos) {
       throw BackupError(cause + "; the previous stream is in " + spare_folder_.string());
     }
+    RestoreSettings previous{.keeps_creation_time = true};
     try {
       std::optional<StreamSurvey> current;
       client_.retry([&](int /*attempt*/) { current = survey_stream(client_, spare_.name); });
       if (!current.has_value() || current->created != spare_.created) {
-        restore_stream(client_, spare_folder_, spare_, {0, false, true, false, 0});
+        previous.dropped_subjects = taken_subjects(client_, spare_folder_);
+        restore_stream(client_, spare_folder_, spare_, previous);
       }
     } catch (const BackupError& second) {
       throw BackupError(cause + "; the previous stream could not be put back (" + second.what() +
                         ") and is in " + spare_folder_.string());
     }
     std::filesystem::remove_all(spare_folder_);
-    throw BackupError(cause + "; the server has the previous stream");
+    std::string dropped;
+    for (const std::string& subject : previous.dropped_subjects) {
+      dropped += (dropped.empty() ? ", without the subjects that other streams now have: " : " ") +
+                 subject;
+    }
+    throw BackupError(cause + "; the server has the previous stream" + dropped);
   }
 }
 

@@ -16,6 +16,7 @@ struct RestoreSettings {
   bool keeps_creation_time = false;     // only Rubus accepts one
   bool replaces = false;                // deletes an existing stream first
   std::uint64_t last_sequence_min = 0;  // Rubus skips the sequences up to this one
+  std::vector<std::string> dropped_subjects = {};
 };
 
 boost::json::object restored_config(const boost::json::object& saved,

@@ -53,6 +53,20 @@ class Replacements(GenerationsCase):
         self.assertEqual(self.wait_for("A", messages=1)["config"]["subjects"], ["A.>", "p"])
         self.assertEqual(self.wait_for("B", messages=0)["config"]["subjects"], ["B.>", "q"])
 
+    def test_a_refused_stream_returns_without_the_subject_that_it_had_taken(self):
+        self.start(top=ACCOUNT.format("{max_file: 1000000}"))
+        self.add_stream(self.client, "A", max_bytes=600_000)
+        self.add_stream(self.client, "B", subjects=["B.>", "p"])
+        self.run_tool("backup", self.server)
+        for name, change in (("B", {"subjects": ["B.>"]}),
+                             ("A", {"subjects": ["A.>", "p"], "max_bytes": 1000})):
+            self.must(self.client, f"STREAM.UPDATE.{name}", self.wait_for(name)["config"] | change)
+        self.add_stream(self.client, "OTHER", max_bytes=600_000)
+        self.put(self.client, "A.new")
+        self.assertIn("other streams now have: p",
+                      self.run_tool("restore", self.server, "--overwrite", status=1))
+        self.assertEqual(self.wait_for("A", messages=1)["config"]["subjects"], ["A.>"])
+
     def test_a_consumer_far_beyond_the_end_is_restored(self):
         self.start()
         self.add_stream(self.client, "S")
