@@ -154,10 +154,10 @@ bool SessionLoader::load_record(SessionTable& table, const HasMessage& has_messa
   if (!is_restorable(queued)) {
     return false;
   }
-  queued.item.stage = has_message(queued.item.sequence) ? queued.item.stage : Stage::finished;
-  // A finished item only keeps the later ones in their positions.
-  return (queued.item.stage == Stage::finished && (!has_exchanges_ || session->queue.empty())) ||
-         apply(SessionChanged{session_, queued});
+  // An item that is finished or has no message only keeps the later ones in their positions.
+  queued.item.sequence = has_message(queued.item.sequence) ? queued.item.sequence : 0;
+  const bool is_unneeded = queued.item.stage == Stage::finished || queued.item.sequence == 0;
+  return (is_unneeded && !has_exchanges_) || apply(SessionChanged{session_, queued});
 }
 
 }  // namespace rubus::mqtt_state

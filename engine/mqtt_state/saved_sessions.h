@@ -21,7 +21,7 @@ class SessionLoader {
   SessionLoader(std::string_view saved, std::uint64_t now_milliseconds)
       : decoder_(saved), now_milliseconds_(now_milliseconds) {}
 
-  // Returns the changes that it has applied. Queue items without a message are finished.
+  // Returns the changes that it has applied. No queue item refers to a missing message.
   std::string load_piece(SessionTable& table, const HasMessage& has_message);
   bool is_complete() const { return is_complete_; }
   bool has_failed() const { return has_failed_; }
