@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "engine/routing/pattern_set.h"
 #include "engine/stream/stream_config.h"
 
 namespace rubus {
@@ -109,8 +110,9 @@ inline std::uint64_t consumer_config_bytes(const ConsumerConfig& config) {
   for (const auto& [key, value] : config.metadata) {
     bytes += 64 + key.size() + value.size();
   }
+  const bool has_tree = config.filter_subjects.size() > PatternSet::compared_in_turn_max;
   for (const std::string& filter : config.filter_subjects) {
-    bytes += 64 + 2 * filter.size();
+    bytes += 128 + 2 * filter.size() + (has_tree ? 64 * count_tokens(filter) : 0);
   }
   return bytes;
 }

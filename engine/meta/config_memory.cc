@@ -1,5 +1,8 @@
 #include "engine/meta/config_memory.h"
 
+#include <algorithm>
+
+#include "engine/routing/subject.h"
 #include "engine/stream/stream_config_json.h"
 
 namespace rubus {
@@ -25,6 +28,18 @@ std::uint64_t subject_list_bytes(const StreamConfig& config) {
     bytes += config_text_overhead + subject.size();
   }
   return bytes;
+}
+
+// Every server subscribes to the subjects. A wildcard takes a node of the index for each token.
+std::uint64_t subject_tree_bytes(const StreamConfig& config) {
+  constexpr std::uint64_t node_bytes = 128;
+  constexpr std::size_t usual_tokens = 2;  // which the fixed charges include
+  std::uint64_t nodes = 0;
+  for (const std::string& subject : config.subjects) {
+    nodes +=
+        has_wildcard(subject) ? std::max(count_tokens(subject), usual_tokens) - usual_tokens : 0;
+  }
+  return nodes * node_bytes;
 }
 
 // What one copy holds on the heap.
@@ -61,7 +76,7 @@ std::uint64_t catalogue_config_bytes(const StreamConfig& config) {
   constexpr std::uint64_t entry_bytes = 1024;
   const std::uint64_t decoded =
       entry_bytes + config_heap_bytes(config) + config.name.size() + subject_list_bytes(config);
-  return 2 * decoded + 3 * stored_text(config).size();
+  return 2 * decoded + 3 * stored_text(config).size() + subject_tree_bytes(config);
 }
 
 std::uint64_t assignment_work(const StreamConfig& config) {

@@ -24,6 +24,9 @@ namespace rubus {
 
 class PatternSet {
  public:
+  // So few patterns are matched faster without a set.
+  static constexpr std::size_t compared_in_turn_max = 8;
+
   PatternSet() : nodes_(1) {}
   // The texts outlive this.
   explicit PatternSet(std::span<const std::string> patterns) : PatternSet() {

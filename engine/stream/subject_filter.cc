@@ -10,12 +10,11 @@ namespace rubus {
 
 MessageFilter::MessageFilter(const MessageTable& messages, std::vector<std::string> patterns)
     : messages_(&messages), patterns_(std::move(patterns)) {
-  constexpr std::size_t compared_in_turn_max = 8;
   std::erase(patterns_, "");
   if (std::find(patterns_.begin(), patterns_.end(), ">") != patterns_.end()) {
     patterns_.clear();
   }
-  if (patterns_.size() > compared_in_turn_max) {
+  if (patterns_.size() > PatternSet::compared_in_turn_max) {
     tree_ = std::make_unique<PatternSet>(patterns_);
   }
 }
@@ -44,7 +43,7 @@ bool MessageFilter::examine(std::string_view subject, std::string_view pattern) 
 std::uint64_t MessageFilter::memory_bytes() const {
   std::uint64_t bytes = 192;
   for (const std::string& pattern : patterns_) {
-    bytes += (48 + pattern.size()) * (tree_ == nullptr ? 1 : 3);
+    bytes += 48 + pattern.size() + (tree_ == nullptr ? 0 : 64 + 64 * count_tokens(pattern));
   }
   return bytes;
 }

@@ -88,6 +88,15 @@ SubjectOf long_subjects(const std::string& stream, std::uint64_t distinct, std::
   };
 }
 
+std::string deep_subjects(const std::string& stream) {
+  std::string list = "[";
+  for (std::uint64_t number = 0; number < 50; ++number) {
+    list += '"' + stream + "." + number_text(number) + R"(.a.b.c.d.e.f.g.h.i.j.k.l.m.n.o.p.*",)";
+  }
+  list.back() = ']';
+  return list;
+}
+
 void publish_many(TaskWorld& world, const SubjectOf& subject, std::uint64_t count,
                   std::size_t bytes) {
   for (std::uint64_t first = 0; first < count; first += chunk_messages) {

@@ -16,6 +16,8 @@ inline constexpr const char* one_per_subject = R"(,"max_msgs_per_subject":1)";
 
 SubjectOf long_subjects(const std::string& stream, std::uint64_t distinct = UINT64_MAX,
                         std::size_t length = 400);
+// A JSON array of wildcard subjects with many tokens.
+std::string deep_subjects(const std::string& stream);
 void publish_many(TaskWorld& world, const SubjectOf& subject, std::uint64_t count,
                   std::size_t bytes = 8);
 // Adds keys until the server refuses one, and returns about how many it took.

@@ -202,7 +202,10 @@ Instant AtomicBatches::look() {
   return next;
 }
 
-std::optional<ApiError> add_to_counters(const Stream& stream, std::deque<BatchMember>& members) {
+std::optional<ApiError> add_to_counters(const MemoryBudget& memory, const Stream& stream,
+                                        std::deque<BatchMember>& members) {
+  const std::uint64_t share = memory.cap(shares::backlog, AtomicBatches::bytes_max);
+  std::uint64_t bytes = 0;
   SortedMap<std::string_view, Counter> counters;
   std::deque<BatchMember> counted;
   for (const BatchMember& member : members) {
@@ -215,6 +218,10 @@ std::optional<ApiError> add_to_counters(const Stream& stream, std::deque<BatchMe
     if (std::optional<ApiError> error = add_to_counter(counter->second, message, false, body)) {
       return error;
     }
+    if (bytes > share) {
+      return api_errors::atomic_too_large.with(number_text(share) + " bytes");
+    }
+    bytes += body.size() + (is_new ? counter->second.memory_bytes() : 0);
     counted.emplace_back(member.view, std::move(body), message.header_size);
   }
   members.swap(counted);

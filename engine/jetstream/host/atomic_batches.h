@@ -21,6 +21,7 @@
 
 namespace rubus {
 
+class MemoryBudget;
 class Stream;
 struct JetStreamContext;
 
@@ -70,7 +71,9 @@ class AtomicBatches {
   std::vector<std::string> displaced_;
 };
 
-// Replaces the increments of a batch with the totals that the stream is to store.
-std::optional<ApiError> add_to_counters(const Stream& stream, std::deque<BatchMember>& members);
+// Replaces the increments of a batch with the totals that the stream is to store. The totals must
+// fit the memory for batches too.
+std::optional<ApiError> add_to_counters(const MemoryBudget& memory, const Stream& stream,
+                                        std::deque<BatchMember>& members);
 
 }  // namespace rubus

@@ -33,23 +33,29 @@ bool is_tombstone(const MessageView& message) {
 
 // The last occurrence of a schedule, or its cancellation, frees the schedule's subject and row.
 // Refusing it would keep jobs that have filled the budget from ever running.
-bool replaces_schedule(const MessageView& message, bool has_subject, const Stream& stream,
-                       bool is_in_memory) {
-  constexpr std::size_t schedule_row_bytes = 48;
-  const PublishHeaders headers = read_publish_headers(message.headers());
-  const StreamSubject* const schedule = headers.schedule_next == "purge"
-                                            ? stream.messages().subjects().find(headers.scheduler)
-                                            : nullptr;
-  return schedule != nullptr &&
-         (has_subject || message.subject.size() <= headers.scheduler.size() + schedule_row_bytes) &&
-         (!is_in_memory || stream.size_of(message) <= stream.messages().at(schedule->last).size);
+const StreamSubject* find_ended_schedule(const PublishHeaders& headers, const Stream& stream) {
+  return stream.config().allow_schedules && headers.schedule_next == "purge"
+             ? stream.messages().subjects().find(headers.scheduler)
+             : nullptr;
+}
+
+// Whether the message needs a row for a TTL or a schedule, and what it replaces frees none.
+bool adds_timer(const MessageView& message, const PublishHeaders& headers,
+                const StreamSubject* subject, const Stream& stream) {
+  const bool replaces_own =
+      subject != nullptr && (stream.config().max_messages_per_subject > 0 ||
+                             !headers.rollup.empty() || !headers.schedule.empty());
+  const std::uint64_t replaced = replaces_own ? subject->last : stream.messages().first();
+  const bool adds_ttl = !headers.time_to_live.empty() &&
+                        stream.times_to_live(replaced, replaced + 1).empty() &&
+                        header_value(message.headers(), "Nats-Marker-Reason").empty();
+  return adds_ttl || (!headers.schedule.empty() && !stream.schedules().due(replaced).has_value());
 }
 
 // What the new total adds to the table of counters, apart from a few digits.
 std::uint64_t counter_growth(const MessageView& message, const Stream& stream) {
-  constexpr std::size_t usual_size = 256;
   constexpr std::uint64_t variation = 64;
-  if (!stream.config().allow_counters || message.body.size() <= usual_size) {
+  if (!stream.config().allow_counters) {
     return 0;
   }
   const std::uint64_t before =
@@ -71,10 +77,6 @@ bool is_upkeep(const MessageView& message, const StreamSubject* subject, const S
                                       ? header_value(message.headers(), "Nats-Rollup")
                                       : std::string_view();
   if (equals_ignoring_case(rollup, "all") && size <= stream.bytes()) {
-    return true;
-  }
-  if (config.allow_schedules && message.header_size > 0 &&
-      replaces_schedule(message, subject != nullptr, stream, is_in_memory)) {
     return true;
   }
   const auto fits_place_of = [&](std::uint64_t sequence) {
@@ -147,14 +149,29 @@ bool reserve(JetStreamContext& context, const Stream& stream, const StreamLog& l
 
 MemoryClaim claim_of(const MessageView& message, const Stream& stream, const StreamLog& log) {
   constexpr std::uint64_t subject_overhead = 80;
+  constexpr std::size_t schedule_row_bytes = 48;
   const StreamSubject* const subject = stream.messages().subjects().find(message.subject);
+  const PublishHeaders headers =
+      message.header_size > 0 ? read_publish_headers(message.headers()) : PublishHeaders();
   const std::uint64_t counter_bytes = counter_growth(message, stream);
-  if (counter_bytes == 0 && is_upkeep(message, subject, stream, log.is_in_memory())) {
+  const StreamSubject* const ended = find_ended_schedule(headers, stream);
+  const bool fits_schedule =
+      ended != nullptr && headers.schedule.empty() &&
+      (subject != nullptr ||
+       message.subject.size() <= headers.scheduler.size() + schedule_row_bytes) &&
+      (!log.is_in_memory() || stream.size_of(message) <= stream.messages().at(ended->last).size);
+  const bool replaces =
+      counter_bytes == 0 && is_upkeep(message, subject, stream, log.is_in_memory());
+  if (fits_schedule || (replaces && !adds_timer(message, headers, subject, stream))) {
     return {Demand::upkeep};
   }
   // A restore counts as a small user: its stream may have taken all that the same budget allowed.
-  return {Demand::growth, stream.config().is_restoring ? 0 : held_by(stream, log),
-          counter_bytes + (subject == nullptr ? subject_overhead + message.subject.size() : 0)};
+  const std::uint64_t held = stream.config().is_restoring ? 0 : held_by(stream, log);
+  // A replacement may be what empties the stream, so it goes on for longer than other growth. It
+  // still stops before smaller users do.
+  return {Demand::growth, replaces || ended != nullptr ? held / 2 : held,
+          counter_bytes +
+              (subject == nullptr && !replaces ? subject_overhead + message.subject.size() : 0)};
 }
 
 bool reserve_for_message(JetStreamContext& context, const Stream& stream, const StreamLog& log,

@@ -433,8 +433,9 @@ void PublishAdmission::publish_atomic(const MessageView& message, const PublishH
     return;
   }
   std::deque<BatchMember> members = atomic_batches_.take(headers.batch_id);
-  if (const auto error =
-          stream_.config().allow_counters ? add_to_counters(stream_, members) : std::nullopt) {
+  if (const auto error = stream_.config().allow_counters
+                             ? add_to_counters(context_.step.memory, stream_, members)
+                             : std::nullopt) {
     replies_.refuse(reply, *error);
     return;
   }

@@ -222,6 +222,63 @@ TEST_F(Budget, jobs_that_have_filled_the_budget_run) {
   }
 }
 
+TEST_F(Budget, jobs_that_are_larger_than_their_schedules_run_while_a_worker_removes_them) {
+  stage.add_stream("J", R"(,"allow_msg_schedules":true)");
+  const std::string name(3000, 'j');
+  int jobs = 0;
+  while (!has(answer_with_headers(
+                  "J.s." + name + std::to_string(jobs),
+                  "Nats-Schedule: @at 2023-11-14T22:14:20Z\r\nNats-Schedule-Target: J.run." + name +
+                      std::string(200, 'r') + std::to_string(jobs)),
+              "error")) {
+    ASSERT_LT(++jobs, 5000);
+  }
+  for (int second = 0; second < 90; ++second) {
+    shard.advance(seconds(1));
+    stage.answer("$JS.API.STREAM.PURGE.J", R"({"filter":"J.run.>"})");
+  }
+  const std::string info = stage.answer("$JS.API.STREAM.INFO.J", "");
+  EXPECT_TRUE(has(info, "\"last_seq\":" + std::to_string(2 * jobs) + ",")) << jobs << info;
+}
+
+TEST_F(Budget, ttls_on_the_keys_of_a_full_bucket_leave_memory_for_others) {
+  stage.add_stream("K", R"(,"max_msgs_per_subject":1,"allow_msg_ttl":true)");
+  stage.add_stream("S");
+  constexpr int keys = 30'000;
+  const std::string prefix = "K." + std::string(3000, 'k');
+  for (int key = 0; key < keys; key += 100) {
+    std::string batch;
+    for (int each = key; each < key + 100; ++each) {
+      batch += publishes("K." + std::to_string(each), 1, 1);
+    }
+    send_paced(stage.client, batch);
+  }
+  for (int key = 0; !has(stage.answer(prefix + std::to_string(key), "x"), "error"); ++key) {
+    ASSERT_LT(key, 5000);
+    shard.advance(milliseconds(1));
+  }
+  int timed = 0;
+  while (!has(answer_with_headers("K." + std::to_string(timed), "Nats-TTL: 1h"), "error")) {
+    ASSERT_LT(++timed, keys);
+  }
+  EXPECT_GT(timed, 1000) << "a purge with a TTL is how a key leaves";
+  EXPECT_FALSE(has(answer_with_headers("K.0", "Nats-TTL: 1h"), "error"));
+  EXPECT_FALSE(has(answer_with_headers("K.29999", "KV-Operation: DEL"), "error"));
+  EXPECT_TRUE(has(stage.answer("S.new", "x"), R"("seq":1})"));
+}
+
+TEST_F(Budget, the_totals_of_an_atomic_batch_count_towards_its_size) {
+  stage.add_stream("C", R"(,"allow_msg_counter":true,"allow_atomic":true)");
+  answer_with_headers("C.x", "Nats-Incr: " + std::string(20'000, '7'));
+  std::string answer;
+  for (int number = 1; number <= 200; ++number) {
+    answer = answer_with_headers(
+        "C.x", "Nats-Incr: 1\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: " +
+                   std::to_string(number) + (number == 200 ? "\r\nNats-Batch-Commit: 1" : ""));
+  }
+  EXPECT_TRUE(has(answer, "atomic publish batch is too large")) << answer.substr(0, 200);
+}
+
 TEST_F(Budget, counters_that_grow_are_refused_and_small_increments_continue) {
   stage.add_stream("C", R"(,"allow_msg_counter":true,"max_msgs_per_subject":1)");
   constexpr std::size_t digits = 20'000;

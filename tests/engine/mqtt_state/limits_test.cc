@@ -119,6 +119,27 @@ TEST_F(MqttSessions, QueuesOfSilentClientsLeaveMemoryForANewSession) {
   EXPECT_EQ(send(lamp, packet(0x82, word(1) + text("set") + "\1")), suback());
 }
 
+TEST_F(MqttSessions, ALargeWillOfAnExistingSessionNeedsMemory) {
+  options.memory_budget = std::uint64_t{8} << 20U;
+  stage.emplace(options);
+  constexpr int sessions = 100;
+  for (int number = 0; number < sessions; ++number) {
+    send(connect(std::to_string(number)), packet(0xE0, ""));
+  }
+  const std::string resumed = packet(0x20, word(0x100));
+  int wills = 0;
+  for (; wills < sessions; ++wills) {
+    wait(connect(std::to_string(wills), std::string(60'000, 'w')), milliseconds(100));
+    if (greeting != resumed) {
+      break;
+    }
+  }
+  EXPECT_GT(wills, 10);
+  EXPECT_LT(wills, 40);
+  connect(std::to_string(sessions - 1), "offline");
+  EXPECT_EQ(greeting, resumed);
+}
+
 // ---- retained messages that the disk refuses (ADR 111) ------------------------------------------
 
 class SmallDisk : public MqttSessions {

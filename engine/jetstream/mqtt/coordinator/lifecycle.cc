@@ -56,12 +56,28 @@ bool Lifecycle::admits_session(const Connect& request) const {
           : MemoryClaim{Demand::client, log_.held_by_connected(3 * request.will.size())});
 }
 
+// A returning device needs no admission for a small will that ends with its connection.
+bool Lifecycle::admits_will(const Session& session, const Connect& request) const {
+  constexpr std::size_t small_size = 256;
+  const std::size_t added =
+      request.will.size() - std::min(request.will.size(), session.will.size());
+  if (added > 0 && request.will_delay > 0 && request.expiry > 0) {
+    return log_.admits({added > small_size ? Demand::growth : Demand::upkeep,
+                        memory_of_sessions(log_.table), 3 * added});
+  }
+  return added <= small_size ||
+         log_.admits({Demand::client, log_.held_by_connected(3 * request.will.size())});
+}
+
 Verdict Lifecycle::attach(GatewayId gateway, ConnectionNumber connection, const Connect& request,
                           bool is_adopted) {
   Session* session = log_.table.find(request.client_id);
   // A request that a partition delayed must not displace the client's later connection.
   if (session != nullptr && request.seen_index < session->connect_index) {
     return Verdict::retry;
+  }
+  if (session != nullptr && !admits_will(*session, request)) {
+    return Verdict::no_memory;
   }
   if (session != nullptr && session->is_connected()) {
     if (!session->is_persistent && request.expiry > 0 && !admits_session(request)) {

@@ -53,6 +53,7 @@ class Lifecycle {
   // Settles an offline session, and starts its expiry and will delay again. Null if it has expired.
   Session* prolong(Session& session, std::uint64_t until);
   bool admits_session(const Connect& request) const;
+  bool admits_will(const Session& session, const Connect& request) const;
   bool has_clock_jumped() const;
   void correct_offline_times();
   bool evict(const Session& session, GatewayId successor, Duration waited);
