@@ -104,7 +104,7 @@ struct ConsumerConfig {
 // An estimate of what a configuration adds to the memory of a consumer.
 inline std::uint64_t consumer_config_bytes(const ConsumerConfig& config) {
   std::uint64_t bytes = config.description.size() + config.priority_groups.size() * 64 +
-                        config.backoff.size() * 8 + config.deliver_subject.size() +
+                        config.backoff.size() * 32 + config.deliver_subject.size() +
                         config.deliver_group.size() + 3 * config.filter_subject.size() +
                         config.settings.dead_letter.size() + config.settings.order_by.size();
   for (const auto& [key, value] : config.metadata) {

@@ -68,8 +68,13 @@ std::uint64_t config_heap_bytes(const StreamConfig& config) {
 
 std::uint64_t replica_config_bytes(const StreamConfig& config) {
   constexpr std::uint64_t subscription_bytes = 350;
+  constexpr std::uint64_t compiled_transform_bytes = 1500;
+  std::uint64_t transforms = 0;
+  for (const SourceConfig& source : config.origins()) {
+    transforms += source.transforms.size();
+  }
   return config_heap_bytes(config) + 2 * subject_list_bytes(config) +
-         config.subjects.size() * subscription_bytes;
+         transforms * compiled_transform_bytes + config.subjects.size() * subscription_bytes;
 }
 
 std::uint64_t catalogue_config_bytes(const StreamConfig& config) {

@@ -95,6 +95,8 @@ class Stream {
   // Sequence and TTL of the messages in [first, end) that have a finite TTL of their own.
   std::vector<std::pair<std::uint64_t, Duration>> times_to_live(std::uint64_t first,
                                                                 std::uint64_t end) const;
+  // Also for one that never expires.
+  bool has_own_ttl(std::uint64_t sequence) const { return own_expiries_.contains(sequence); }
   const CounterTable& counters() const { return counters_; }
   const ScheduleTable& schedules() const { return schedules_; }
   // For the leader's own corrections, on which no entry depends.

@@ -431,8 +431,8 @@ void ConsumerHost::log_endless_pulls() {
 // ---- status -------------------------------------------------------------------------------------
 
 std::uint64_t ConsumerHost::count_memory() {
-  return consumer_fixed_bytes + consumer_->memory_bytes() + pulls_.memory_bytes() +
-         feed_.count_memory() + (mover_ == nullptr ? 0 : mover_->memory_bytes()) +
+  return consumer_fixed_bytes + consumer_->memory_bytes() + feed_.count_memory() +
+         (mover_ == nullptr ? 0 : mover_->memory_bytes()) +
          (endless_ == nullptr ? 0 : endless_->memory_bytes());
 }
 

@@ -46,10 +46,11 @@ bool adds_timer(const MessageView& message, const PublishHeaders& headers,
       subject != nullptr && (stream.config().max_messages_per_subject > 0 ||
                              !headers.rollup.empty() || !headers.schedule.empty());
   const std::uint64_t replaced = replaces_own ? subject->last : stream.messages().first();
-  const bool adds_ttl = !headers.time_to_live.empty() &&
-                        stream.times_to_live(replaced, replaced + 1).empty() &&
+  const bool adds_ttl = stream.config().allow_message_ttl && !headers.time_to_live.empty() &&
+                        !stream.has_own_ttl(replaced) &&
                         header_value(message.headers(), "Nats-Marker-Reason").empty();
-  return adds_ttl || (!headers.schedule.empty() && !stream.schedules().due(replaced).has_value());
+  return adds_ttl || (stream.config().allow_schedules && !headers.schedule.empty() &&
+                      !stream.schedules().due(replaced).has_value());
 }
 
 // What the new total adds to the table of counters, apart from a few digits.

@@ -12,7 +12,8 @@ namespace rubus {
 namespace {
 
 // Requests that a consumer may have with the memory budget used up.
-constexpr std::size_t guaranteed_requests = 64;
+constexpr std::size_t guaranteed_requests = 2;
+constexpr std::size_t usual_requests = 64;  // may use the reserve for clients
 constexpr std::size_t pin_id_size = 22;
 constexpr Duration pin_postponement_max = seconds(10);
 
@@ -91,10 +92,6 @@ std::uint64_t PullQueue::demand() {
   return count;
 }
 
-std::uint64_t PullQueue::memory_bytes() const {
-  return empty() ? 0 : size() * (sizeof(Pull) + 128 + 2 * pulls_.back()->reply.size());
-}
-
 // ---- admission ----------------------------------------------------------------------------------
 
 std::string_view PullQueue::no_wait_refusal(const PullRequest& request) {
@@ -111,17 +108,23 @@ std::string_view PullQueue::no_wait_refusal(const PullRequest& request) {
 
 bool PullQueue::is_full() {
   const auto limit = static_cast<std::size_t>(consumer_.config().max_waiting);
-  if (size() >= limit) {
+  const auto has_capacity = [&] {
+    const MemoryBudget& memory = context_.step.memory;
+    return size() < limit &&
+           (size() < guaranteed_requests ||
+            memory.admits({size() < usual_requests ? Demand::client : Demand::optional,
+                           memory.used(MemoryUse::clients)}));
+  };
+  if (!has_capacity()) {
     on_timer();
     erase_pulls_if(pulls_, [this](const auto& pull) { return requester(*pull) == nullptr; });
   }
-  return size() >= limit ||
-         (size() >= guaranteed_requests && !context_.step.memory.admits({Demand::optional}));
+  return !has_capacity();
 }
 
 bool PullQueue::add(std::string_view body, std::string_view reply) {
   const Instant now = context_.step.now;
-  auto pull = std::make_unique<Pull>();
+  auto pull = std::make_unique<Pull>(context_.step.memory);
   PullRequest& request = pull->request;
   std::string status = read_pull_request(body, request);
   if (status.empty()) {
@@ -176,6 +179,7 @@ bool PullQueue::add(std::string_view body, std::string_view reply) {
   next_due_ = std::min({next_due_, pull->expires, pull->next_heartbeat});
   has_no_wait_ = has_no_wait_ || request.no_wait;
   has_new_endless_ = has_new_endless_ || is_endless(request);
+  pull->memory.set(sizeof(Pull) + 128 + 2 * reply.size());
   enqueue(std::move(pull));
   return true;
 }
@@ -419,7 +423,7 @@ std::vector<PullQueue::Inbox> PullQueue::list_endless() const {
 
 // The route to a leader that hangs or has lost its power still shows the subscription.
 bool PullQueue::end_missing(const Inbox& inbox) {
-  Pull pull;
+  Pull pull(context_.step.memory);
   pull.reply = inbox.reply;
   pull.focus = inbox.focus;
   const MatchResult* const match = requester(pull);

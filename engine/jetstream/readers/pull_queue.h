@@ -23,6 +23,9 @@ namespace rubus {
 class PullQueue {
  public:
   struct Pull {
+    explicit Pull(MemoryBudget& budget) : memory(budget, MemoryUse::clients) {}
+
+    MemoryCharge memory;  // not left to the census, which runs only after writes
     std::string reply;
     PullRequest request;
     std::int64_t messages_left = 1;
@@ -61,7 +64,6 @@ class PullQueue {
   bool has_present();
   // Messages that are requested by clients that read.
   std::uint64_t demand();
-  std::uint64_t memory_bytes() const;
   const MatchResult& subscribers(Pull& pull) {
     return is_known_present(pull) ? *pull.present : pull.route.find(account_, pull.reply);
   }

@@ -244,6 +244,7 @@ TEST_F(Budget, jobs_that_are_larger_than_their_schedules_run_while_a_worker_remo
 TEST_F(Budget, ttls_on_the_keys_of_a_full_bucket_leave_memory_for_others) {
   stage.add_stream("K", R"(,"max_msgs_per_subject":1,"allow_msg_ttl":true)");
   stage.add_stream("S");
+  answer_with_headers("K.kept", "Nats-TTL: never");
   constexpr int keys = 30'000;
   const std::string prefix = "K." + std::string(3000, 'k');
   for (int key = 0; key < keys; key += 100) {
@@ -263,8 +264,32 @@ TEST_F(Budget, ttls_on_the_keys_of_a_full_bucket_leave_memory_for_others) {
   }
   EXPECT_GT(timed, 1000) << "a purge with a TTL is how a key leaves";
   EXPECT_FALSE(has(answer_with_headers("K.0", "Nats-TTL: 1h"), "error"));
+  EXPECT_FALSE(has(answer_with_headers("K.kept", "Nats-TTL: never"), "error"));
   EXPECT_FALSE(has(answer_with_headers("K.29999", "KV-Operation: DEL"), "error"));
   EXPECT_TRUE(has(stage.answer("S.new", "x"), R"("seq":1})"));
+}
+
+TEST_F(Budget, waiting_pulls_stop_before_publishes_do) {
+  stage.add_stream("S");
+  stage.add_stream("Q", R"(,"max_consumers":1000)");
+  stage.answer("S.x", "x");
+  stage.send("SUB wait.> 2\r\n");
+  const std::string reply = "wait." + std::string(500, 'w');
+  for (int consumer = 0; consumer < 400; ++consumer) {
+    stage.add_consumer("Q", "C" + std::to_string(consumer));
+  }
+  std::string answer;
+  for (int consumer = 0; consumer < 400; ++consumer) {
+    for (int pull = 0; pull < 64; ++pull) {
+      answer =
+          stage.publish("$JS.API.CONSUMER.MSG.NEXT.Q.C" + std::to_string(consumer), reply, "1");
+      ASSERT_TRUE(pull >= 2 || !has(answer, "409")) << answer;
+    }
+    shard.advance(milliseconds(1));
+  }
+  EXPECT_TRUE(has(answer, "409 Exceeded MaxWaiting")) << answer;
+  EXPECT_FALSE(shard.is_closed(shard.connect()));
+  EXPECT_FALSE(has(stage.answer("S.x", "x"), "error"));
 }
 
 TEST_F(Budget, the_totals_of_an_atomic_batch_count_towards_its_size) {

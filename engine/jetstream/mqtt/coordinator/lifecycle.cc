@@ -58,7 +58,7 @@ bool Lifecycle::admits_session(const Connect& request) const {
 
 // A returning device needs no admission for a small will that ends with its connection.
 bool Lifecycle::admits_will(const Session& session, const Connect& request) const {
-  constexpr std::size_t small_size = 256;
+  constexpr std::size_t small_size = 2048;
   const std::size_t added =
       request.will.size() - std::min(request.will.size(), session.will.size());
   if (added > 0 && request.will_delay > 0 && request.expiry > 0) {
