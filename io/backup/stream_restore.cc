@@ -177,6 +177,9 @@ boost::json::object restored_config(const boost::json::object& saved,
         kept.emplace_back(subject);
       }
     }
+    if (kept.empty()) {  // the default, its name, may be taken too
+      kept.emplace_back("rubus-restore." + std::string(string_of(config, "name")));
+    }
     config["subjects"] = std::move(kept);
   }
   return config;
