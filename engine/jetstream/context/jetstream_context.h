@@ -70,6 +70,8 @@ struct JetStreamContext {
   std::uint64_t long_gets_begun = 0;
   DroppedMessages drops{step};
   GrowthGate growth{step.memory};
+  // Charged at once, because the census runs only after writes.
+  MemoryCharge waiting_pulls{step.memory, MemoryUse::streams};
   TimeZoneCache time_zones{step};
   PeerClocks peer_clocks = {};
   Disposal disposal{step.slices, step.work};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <utility>
 
 #include "engine/consumer/consumer_feature_rules.h"
 #include "engine/jetstream/readers/status_block.h"
@@ -12,8 +13,10 @@ namespace rubus {
 namespace {
 
 // Requests that a consumer may have with the memory budget used up.
-constexpr std::size_t guaranteed_requests = 2;
-constexpr std::size_t usual_requests = 64;  // may use the reserve for clients
+constexpr std::ptrdiff_t guaranteed_requests = 2;
+constexpr std::size_t guaranteed_reply_size = 256;
+constexpr std::size_t usual_requests = 64;  // of one consumer; more are optional
+constexpr std::uint64_t reserve_divisor = 64;
 constexpr std::size_t pin_id_size = 22;
 constexpr Duration pin_postponement_max = seconds(10);
 
@@ -106,25 +109,43 @@ std::string_view PullQueue::no_wait_refusal(const PullRequest& request) {
   return is_hopeless ? "408 Requests Pending" : "";
 }
 
-bool PullQueue::is_full() {
-  const auto limit = static_cast<std::size_t>(consumer_.config().max_waiting);
-  const auto has_capacity = [&] {
-    const MemoryBudget& memory = context_.step.memory;
-    return size() < limit &&
-           (size() < guaranteed_requests ||
-            memory.admits({size() < usual_requests ? Demand::client : Demand::optional,
-                           memory.used(MemoryUse::clients)}));
-  };
-  if (!has_capacity()) {
-    on_timer();
-    erase_pulls_if(pulls_, [this](const auto& pull) { return requester(*pull) == nullptr; });
+bool PullQueue::is_at_limit() const {
+  return std::cmp_greater_equal(size(), consumer_.config().max_waiting);
+}
+
+// All pulls count as one user, which has a reserve. Beyond that a consumer keeps enough to work.
+bool PullQueue::has_memory_for(const Pull& pull) const {
+  const MemoryBudget& memory = context_.step.memory;
+  if (size() >= usual_requests && memory.admits({Demand::optional})) {
+    return true;
   }
-  return !has_capacity();
+  const std::uint64_t held = context_.waiting_pulls.bytes();
+  if (size() < usual_requests &&
+      (held <= memory.limit() / reserve_divisor || memory.admits({Demand::growth, held}))) {
+    return true;
+  }
+  const auto can_be_served = [this](const auto& each) { return is_eligible(each->request); };
+  return pull.reply.size() <= guaranteed_reply_size && is_eligible(pull.request) &&
+         std::ranges::count_if(pulls_, can_be_served) < guaranteed_requests;
+}
+
+bool PullQueue::admit(const Pull& pull) {
+  if (!is_at_limit() && has_memory_for(pull)) {
+    return true;
+  }
+  on_timer();
+  erase_pulls_if(pulls_, [this](const auto& each) { return requester(*each) == nullptr; });
+  const bool is_admitted = !is_at_limit() && has_memory_for(pull);
+  // At max_waiting, a request with heartbeats gets no answer, as on nats-server.
+  if (!is_admitted && (!is_at_limit() || pull.request.idle_heartbeat == Duration())) {
+    send_status(pull.reply, "409 Exceeded MaxWaiting");
+  }
+  return is_admitted;
 }
 
 bool PullQueue::add(std::string_view body, std::string_view reply) {
   const Instant now = context_.step.now;
-  auto pull = std::make_unique<Pull>(context_.step.memory);
+  auto pull = std::make_unique<Pull>(context_.waiting_pulls, reply);
   PullRequest& request = pull->request;
   std::string status = read_pull_request(body, request);
   if (status.empty()) {
@@ -149,20 +170,13 @@ bool PullQueue::add(std::string_view body, std::string_view reply) {
     send_status(reply, status);
     return false;
   }
-  pull->reply = reply;
   pull->messages_left = request.batch;
   pull->bytes_left = request.max_bytes;
   if (request.expires < Duration()) {
     finish(*pull, "408 Request Timeout");
     return false;
   }
-  if (reply.empty() || requester(*pull) == nullptr) {
-    return false;
-  }
-  if (is_full()) {
-    if (request.idle_heartbeat == Duration()) {
-      send_status(reply, "409 Exceeded MaxWaiting");
-    }
+  if (reply.empty() || requester(*pull) == nullptr || !admit(*pull)) {
     return false;
   }
   for (std::string* const text : {&request.pin, &request.group}) {
@@ -179,7 +193,6 @@ bool PullQueue::add(std::string_view body, std::string_view reply) {
   next_due_ = std::min({next_due_, pull->expires, pull->next_heartbeat});
   has_no_wait_ = has_no_wait_ || request.no_wait;
   has_new_endless_ = has_new_endless_ || is_endless(request);
-  pull->memory.set(sizeof(Pull) + 128 + 2 * reply.size());
   enqueue(std::move(pull));
   return true;
 }
@@ -423,8 +436,7 @@ std::vector<PullQueue::Inbox> PullQueue::list_endless() const {
 
 // The route to a leader that hangs or has lost its power still shows the subscription.
 bool PullQueue::end_missing(const Inbox& inbox) {
-  Pull pull(context_.step.memory);
-  pull.reply = inbox.reply;
+  Pull pull(context_.waiting_pulls, inbox.reply);
   pull.focus = inbox.focus;
   const MatchResult* const match = requester(pull);
   if (match == nullptr || Delivery::has_only_paused_readers(*match)) {

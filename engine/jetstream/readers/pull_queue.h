@@ -23,10 +23,17 @@ namespace rubus {
 class PullQueue {
  public:
   struct Pull {
-    explicit Pull(MemoryBudget& budget) : memory(budget, MemoryUse::clients) {}
+    Pull(MemoryCharge& all_pulls, std::string_view reply_subject)
+        : charge(all_pulls), reply(reply_subject) {
+      charge.add(memory_bytes());
+    }
+    ~Pull() { charge.set(charge.bytes() - memory_bytes()); }
+    Pull(const Pull&) = delete;
+    Pull& operator=(const Pull&) = delete;
+    std::uint64_t memory_bytes() const { return sizeof(Pull) + 128 + 2 * reply.size(); }
 
-    MemoryCharge memory;  // not left to the census, which runs only after writes
-    std::string reply;
+    MemoryCharge& charge;
+    const std::string reply;
     PullRequest request;
     std::int64_t messages_left = 1;
     std::int64_t bytes_left = 0;
@@ -123,7 +130,10 @@ class PullQueue {
     return consumer_.config().priority_policy == PriorityPolicy::prioritized;
   }
   std::string_view no_wait_refusal(const PullRequest& request);
-  bool is_full();
+  bool is_at_limit() const;
+  bool has_memory_for(const Pull& pull) const;
+  // Answers the request if it cannot wait.
+  bool admit(const Pull& pull);
   bool is_eligible(const PullRequest& request) const;
   Readiness readiness_of(Pull& pull);
   // For a congested request: the highest priority number that may be served in its place.

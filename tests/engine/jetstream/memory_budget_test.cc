@@ -273,8 +273,11 @@ TEST_F(Budget, waiting_pulls_stop_before_publishes_do) {
   stage.add_stream("S");
   stage.add_stream("Q", R"(,"max_consumers":1000)");
   stage.answer("S.x", "x");
+  stage.answer("$JS.API.CONSUMER.CREATE.S.P",
+               R"({"stream_name":"S","config":{"durable_name":"P","ack_policy":"explicit",)"
+               R"("priority_policy":"overflow","priority_groups":["g"]}})");
   stage.send("SUB wait.> 2\r\n");
-  const std::string reply = "wait." + std::string(500, 'w');
+  const std::string reply = "wait." + std::string(200, 'w');
   for (int consumer = 0; consumer < 400; ++consumer) {
     stage.add_consumer("Q", "C" + std::to_string(consumer));
   }
@@ -289,6 +292,11 @@ TEST_F(Budget, waiting_pulls_stop_before_publishes_do) {
   }
   EXPECT_TRUE(has(answer, "409 Exceeded MaxWaiting")) << answer;
   EXPECT_FALSE(shard.is_closed(shard.connect()));
+  for (int standby = 0; standby < 3; ++standby) {
+    stage.publish("$JS.API.CONSUMER.MSG.NEXT.S.P", reply, R"({"group":"g","min_pending":100})");
+  }
+  EXPECT_TRUE(
+      has(stage.publish("$JS.API.CONSUMER.MSG.NEXT.S.P", reply, R"({"group":"g"})"), "MSG S.x "));
   EXPECT_FALSE(has(stage.answer("S.x", "x"), "error"));
 }
 
