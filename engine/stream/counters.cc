@@ -133,7 +133,7 @@ Counter CounterTable::current(const MessageTable& messages, std::string_view sub
 }
 
 void CounterTable::put(std::uint64_t sequence, Counter counter) {
-  counter.value.shrink_to_fit();  // the JSON reader grows it by doubling
+  std::string(counter.value).swap(counter.value);  // the JSON reader doubles its capacity
   bytes_ += counter.memory_bytes();
   counters_.emplace(sequence, std::move(counter));
 }

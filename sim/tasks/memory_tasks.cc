@@ -376,8 +376,8 @@ void compare_estimates(TaskWorld& world) {
   require_charged(world, "lists of subjects", [&] {
     for (std::uint64_t number = 0; number < 100; ++number) {
       const std::string name = "T" + number_text(number);
-      const std::string list = deep_subjects(name);
-      world.api("STREAM.CREATE." + name, R"({"name":")" + name + R"(","subjects":)" + list + "}");
+      world.api("STREAM.CREATE." + name,
+                (R"({"name":")" + name).append(R"(","subjects":)" + deep_subjects(name) + "}"));
       add_consumer(world, name, pulled + R"(,"filter_subjects":)" + deep_subjects("A"));
     }
   });
